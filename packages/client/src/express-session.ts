@@ -76,7 +76,8 @@ export class KvorumStore extends session.Store {
       return this.#store.write(this.#prefix + id, (old) => {
         const found = sessionIn(old);
         if (found === undefined) return old;
-        // A program may pass a cookie with only an expiry. Later requests still renew the session by its max age.
+        // A program may pass a cookie that has only an expiry. Keep the stored max age, so that later requests still
+        // renew the session by it.
         if (!hasMaxAge) cookie.originalMaxAge = found.cookie?.originalMaxAge;
         const draft = this.#draftOf({ ...found, cookie });
         return draft && { ...draft, isTouch: true };

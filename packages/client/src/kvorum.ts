@@ -187,7 +187,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     name: string,
     options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
   ): Bucket<T, Resolved<T>, In>;
-  // The first overload must have a codec: TypeScript infers the type of a bare `json()` only once.
+  // The overloads with a schema must come after the first one with a codec, because TypeScript infers the type argument
+  // of a plain `json()` only once, for the first overload that it tries.
   bucket<T, In = unknown>(
     name: string,
     options: SchemaBucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },

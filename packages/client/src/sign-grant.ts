@@ -59,7 +59,7 @@ const AS_GIVEN_CHARS_MAX = 3_000 - 44;
  * @throws ValidationError that names the mistake in the key or the options
  */
 export async function signGrant(grantKey: string, options: GrantListOptions): Promise<string> {
-  // A key from a file ends in a line break.
+  // Trim the key, because one that was read from a file usually ends in a line break.
   const secret = typeof grantKey === "string" ? grantKey.trim() : "";
   const kid = tokenIdOfGrantKey(secret);
   if (kid === undefined)

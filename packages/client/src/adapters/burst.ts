@@ -1,21 +1,31 @@
 /**
- * The calls that reach an adapter at one moment. The libraries turn many of their bulk calls into thousands of single ones. So these run as a bucket's
- * `putMany` does: a few hundred at a time, with a limit in bytes, and the time of each begins when it is sent.
+ * Throttles a *burst*: the calls that reach an adapter in the same tick. Libraries such as Keyv turn a bulk call into
+ * thousands of single ones. These then run as a bucket's `putMany` does: a few hundred at a time, with a limit on the
+ * bytes in flight, and each call's timeout begins only when it is sent.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
 import type { PlainBucket } from "./plain-bucket.js";
 
-/** Pacing costs a round trip, in which it learns the size of the values. */
+/**
+ * The first so many calls of a burst are not subject to the limit on bytes in flight. That limit costs an extra round
+ * trip, in which the client learns the size of the values.
+ */
 const UNPACED_CALLS = 16;
 const LANES = sharedLimits.clientBatchInFlightMax;
-/** After so many failures in a row, the rest is not sent. In an outage, each few hundred calls would use up a timeout. */
+/**
+ * After this many failures in a row, the rest of the burst fails without being sent. During an outage, every few
+ * hundred calls would otherwise wait for another whole timeout.
+ */
 const FAILURES_MAX = LANES / 2;
 
 export type Pace = (opened: PlainBucket) => PlainBucket;
 
 export class Burst {
-  /** The end of each lane's last call. These promises never reject. */
+  /**
+   * The calls are spread over `LANES` sequences (lanes), each of which runs one call at a time. This has the promise of
+   * each lane's last call. These promises never reject.
+   */
   readonly #lanes: Promise<unknown>[] = [];
   readonly #paced = new Map<PlainBucket, PlainBucket>();
   #calls = 0;

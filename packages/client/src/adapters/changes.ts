@@ -1,34 +1,50 @@
-/** The writes of adapters, as functions of what the key holds. So those that wait for one key can be made into one request. */
+/**
+ * The types for the writes of adapters. A write is a new value, or a function of the old value, so that several queued
+ * writes of one key can be combined into one request.
+ */
 import { sharedLimits } from "@kvorum/core/client";
 
 export interface Stored {
   readonly value: Uint8Array;
   readonly contentType: string;
-  /** Milliseconds since the epoch. */
+  /** When the value expires, in milliseconds since the epoch. */
   readonly expires?: number | undefined;
 }
 
-/** Without `ttl` and `expires`, the cluster applies the bucket's time to live, as it is at that moment. */
+/** A value to write. Without `ttl` and `expires`, the cluster applies the bucket's current default TTL. */
 export interface Draft extends Stored {
-  /** Whole seconds; 0 for ever. */
+  /** The time to live, in whole seconds. With 0 the value never expires. */
   readonly ttl?: number | undefined;
-  /** In an available bucket, a touch loses to each write and delete at the same time. */
+  /**
+   * Marks the write as a touch, which only extends the value's life. In an eventually consistent bucket, it then loses
+   * to any concurrent write or delete.
+   */
   readonly isTouch?: boolean;
 }
 
 export type Expiry = Pick<Draft, "ttl" | "expires">;
 
-/** Undefined deletes the key. A function makes the write depend on a read, and may run several times. It returns `old` to write nothing. */
+/**
+ * One write of an adapter: a new value, undefined to delete the key, or a function that computes either from the old
+ * value. A function needs a read first, and may be called several times. It can return `old` itself to write nothing.
+ */
 export type Change = Draft | undefined | ((old: Draft | undefined) => Draft | undefined);
 
-/** Rounds up. More than the cluster can count, such as Infinity, is for ever. @throws RangeError for less than 0, or no number. */
+/**
+ * Converts a lifetime in seconds into write options, rounding up. A lifetime beyond the cluster's maximum, such as
+ * Infinity, means that the value never expires.
+ * @throws RangeError if `seconds` is negative or NaN.
+ */
 export function lasting(seconds: number | null | undefined): Expiry {
   if (seconds === undefined || seconds === null) return {};
   if (!(seconds >= 0)) throw new RangeError(`ttl must be a non-negative number, not ${seconds}`);
   return { ttl: seconds > sharedLimits.ttlSecondsMax ? 0 : Math.ceil(seconds) };
 }
 
-/** The same for a moment, in milliseconds since the epoch. */
+/**
+ * Converts an expiration time, in milliseconds since the epoch, into write options. A time beyond the cluster's maximum
+ * means that the value never expires.
+ */
 export function until(ms: number): Expiry {
   return ms > sharedLimits.expiresAtMsMax ? { ttl: 0 } : { expires: Math.ceil(ms) };
 }

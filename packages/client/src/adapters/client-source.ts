@@ -6,17 +6,26 @@ type Connect = () => Client | Promise<Client>;
 
 export interface AdapterOptions {
   /**
-   * Connected, embedded or fake; the adapter never closes it. If a promise rejects because `connect` has failed, later calls repeat that `connect`.
-   * A function is called at the first call, and again until it has succeeded.
+   * The client to use: a connected, embedded or fake one, or a promise of one, or a function that returns one. The
+   * adapter never closes it.
+   *
+   * If the promise rejects because `connect` has failed, later calls repeat that `connect`. A function is called when
+   * the adapter is first used, and again at later uses until it has succeeded.
    */
   readonly client: Client | Promise<Client> | Connect;
-  /** Default: the name of the library. */
+  /** The bucket that stores the data. Default: the name of the library, such as `keyv`. */
   readonly bucket?: string | undefined;
-  /** `true` makes the bucket consistent if it is empty, as `kv.consistentBucket` does. Default: the bucket is used as it is. */
+  /**
+   * With `true`, the adapter makes the bucket strongly consistent if it is empty, as `kv.consistentBucket` does. By
+   * default, the bucket is used as it is.
+   */
   readonly consistent?: boolean | undefined;
 }
 
-/** Adapters with the same source share one client. */
+/**
+ * The pending or successful result of each function that provides a client, so that adapters which were given the same
+ * function share one client.
+ */
 const attempts = new WeakMap<Connect, Promise<Client>>();
 
 export async function clientFrom(source: AdapterOptions["client"]): Promise<Client> {

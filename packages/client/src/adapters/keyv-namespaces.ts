@@ -1,19 +1,26 @@
-/** Keeps the namespaces of several Keyv apart where a key's prefix does not (I983). */
+/**
+ * Keeps the namespaces of several Keyv instances apart where the prefix of a key is missing or ambiguous (I983). Such a
+ * value gets a *mark*: a hash of its namespace at the end of its content type.
+ */
 import { createHash } from "node:crypto";
 import { ValidationError, warn } from "@kvorum/client/internal";
 import type { Stored } from "./changes.js";
 
 const MARK = "; namespace=";
 
-/** Ends the content type of a value whose key does not tell its namespace. */
+/**
+ * Returns the suffix for a value's content type that identifies its namespace. It is used if the key alone does not.
+ */
 export function markOf(namespace: string | undefined): string {
   return MARK + createHash("sha256").update(String(namespace)).digest("hex").slice(0, 16);
 }
 
 /**
- * Whether a value is marked as that of another namespace. `prefix` is what the keys of `namespace` begin with. Such a
- * key can only belong to a longer namespace, as `a:b:c` may belong to `a:b` instead of `a`. Other marks on it don't
- * count, because a store that two Keyv shared has put them there.
+ * Whether a value belongs to a namespace other than `namespace`, according to the mark (the hash of a namespace) in its
+ * content type. `prefix` is what the keys of `namespace` begin with.
+ *
+ * A key with that prefix can otherwise only belong to a longer namespace, as `a:b:c` may belong to `a:b` instead of
+ * `a`. Any other mark on such a key is ignored, because it was put there by a store that two Keyv instances shared.
  */
 export function isForeign(key: string, { contentType }: Stored, namespace: string, prefix: string): boolean {
   if (!contentType.includes(MARK) || contentType.endsWith(markOf(namespace))) return false;
@@ -32,7 +39,10 @@ const reasons = {
     "the key belongs to a Keyv with another namespace: with useKeyPrefix: false, give each namespace a bucket of its own",
 } as const;
 
-/** The refusals of one store. Keyv 5 drops errors unless the program listens, so the first of each kind is also a warning. */
+/**
+ * Creates the errors with which one store rejects calls because of namespaces. Keyv 5 swallows errors unless the
+ * program listens for them, so the first of each kind is also emitted as a warning.
+ */
 export class Refusals {
   readonly #warned = new Set<string>();
 

@@ -1,14 +1,20 @@
-/** How Keyv's values are stored, and when they end. */
+/** How Keyv's values are stored, and when they expire. */
 import { deserialize, serialize } from "node:v8";
 import { utf8 } from "#platform";
 import { strictText } from "../codecs/utf8.js";
 import { lasting, until, type Draft, type Stored } from "./changes.js";
 
 const TEXT_TYPE = "text/plain; charset=utf-8";
-/** For a Keyv without serialization, which passes objects. */
+/**
+ * The content type for objects, which a Keyv passes if its serialization is turned off. They are stored in V8's
+ * serialization format.
+ */
 const CLONE_TYPE = "application/x-v8-serialized";
 
-/** Undefined if the value has ended already. `mark` is added to the content type. */
+/**
+ * Converts a Keyv value into the bytes and the expiry to write. Returns undefined if the value has already expired.
+ * `mark` is the suffix for the content type that identifies the namespace, or empty.
+ */
 export function draftOf(value: unknown, ttlMs: number | undefined, mark: string): Draft | undefined {
   if (ttlMs !== undefined && ttlMs < 0) return undefined;
   const stored =
@@ -16,12 +22,13 @@ export function draftOf(value: unknown, ttlMs: number | undefined, mark: string)
       ? { value: utf8(value), contentType: TEXT_TYPE + mark }
       : { value: serialize(value), contentType: CLONE_TYPE + mark };
   if (ttlMs === undefined) return stored;
-  // A time to live is right whatever this machine's clock says, but counts whole seconds. So it serves where the value tells its exact end.
+  // A TTL does not depend on this machine's clock, but counts only whole seconds. So use one if the value itself
+  // contains its exact expiry, which reads check. Otherwise send the exact expiration time.
   const isExact = endOf(value) !== undefined;
   return { ...stored, ...(isExact ? lasting(Math.max(1, ttlMs / 1000)) : until(Date.now() + ttlMs)) };
 }
 
-/** Undefined if there is none, or it has ended. */
+/** Decodes a stored Keyv value. Returns undefined if nothing is stored, or if the value has expired. */
 export function valueIn(stored: Stored | undefined): unknown {
   if (stored === undefined) return undefined;
   const isClone = stored.contentType.startsWith(CLONE_TYPE);
@@ -29,7 +36,10 @@ export function valueIn(stored: Stored | undefined): unknown {
   return Date.now() > (endOf(value) ?? stored.expires ?? Infinity) ? undefined : value;
 }
 
-/** The expiry in Keyv's default serialization, `{"value":…,"expires":…}`. */
+/**
+ * Extracts the expiration time from a value in Keyv's default serialization, `{"value":…,"expires":…}`. Returns
+ * undefined for any other value.
+ */
 function endOf(value: unknown): number | undefined {
   if (typeof value !== "string" || !value.startsWith('{"value":')) return undefined;
   const [, end] = /,"expires":([\d.]+)}$/.exec(value.slice(-48)) ?? [];

@@ -1,4 +1,7 @@
-/** The requests of adapters for a bucket whose kind is known. In both kinds a key shows one value, and a write replaces it. */
+/**
+ * Reads and writes a bucket for the adapters, once it is known whether the bucket is strongly or eventually consistent.
+ * In both cases a read returns one value, by last write wins if there are siblings, and a write replaces it.
+ */
 import { touchOf } from "@kvorum/core/client";
 import { NO_OPTIONS, writingOf } from "../buckets/asked.js";
 import { Bucket } from "../buckets/bucket.js";
@@ -21,17 +24,17 @@ const codec: Codec<Stored> = {
   decode: (value, { contentType }) => ({ value, contentType }),
 };
 
-/** What a read or a list gives. */
+/** The part of a result of `get` or `entries` that adapters use, in either kind of bucket. */
 interface Found {
   readonly value: Stored;
   readonly expires?: number | undefined;
 }
 
-/** What several changes of a key come to. */
+/** The combined result of applying several queued changes of one key. */
 interface Applied {
   readonly draft: Draft | undefined;
   readonly isChanged: boolean;
-  /** The errors of the changes that were left out, by their place. */
+  /** The errors of the changes that failed and were skipped, by their index in the list of changes. */
   readonly errors: ReadonlyMap<number, unknown>;
 }
 
@@ -46,14 +49,18 @@ export class PlainBucket {
     return new PlainBucket(client.consistentBucket(name, { codec }).registers, isConsistent);
   }
 
-  /** `registers` also gives an available bucket the client's transport and defaults. */
+  /**
+   * `registers` is needed even for an eventually consistent bucket, because it provides the client's transport and
+   * default options.
+   */
   private constructor(
     registers: Registers<Stored>,
     readonly isConsistent: boolean,
   ) {
     const { name, transport } = registers;
     const options = { ...registers.options, resolve: lastWriteWins };
-    // Each write replaces all siblings, so none accumulate.
+    // Suppress the usual warning about last write wins in the client. Each write of an adapter replaces all siblings,
+    // so none accumulate.
     const advice = new LwwAdvice(transport);
     advice.waive(name);
     this.#registers = registers;
@@ -63,7 +70,7 @@ export class PlainBucket {
       : new Bucket(name, transport, options, advice);
   }
 
-  /** The same bucket for many calls at once, which limits the bytes in flight. */
+  /** Returns the same bucket over a transport that limits the bytes in flight, for many concurrent calls. */
   paced(): PlainBucket {
     const { name, transport, options, kinds } = this.#registers;
     return new PlainBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.isConsistent);
@@ -104,7 +111,8 @@ export class PlainBucket {
 
   async #writeVersion(key: string, changes: readonly Change[]): Promise<Applied> {
     const versions = this.#versions;
-    // Without the context of a read, a put would leave a sibling beside each value that another process has written.
+    // Read first, unless all changes are deletes. A put without the context of a read would not replace the values that
+    // other processes have written, and would become their sibling.
     const read = changes.some(Boolean) ? await versions.read(key, NO_OPTIONS) : undefined;
     const applied = this.#apply(changes, read && (await versions.resolvedOf(key, read, lastWriteWins))?.found);
     const { draft, isChanged } = applied;

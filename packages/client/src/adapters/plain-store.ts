@@ -1,6 +1,10 @@
 /**
- * A bucket of either kind as other libraries expect a store: a key has one value, and its calls take effect in their order.
- * The adapters import it by the package's name. A project may hold two copies of the client, and only so do they get the one whose errors they meet.
+ * Presents a strongly or eventually consistent bucket as the simple store that other libraries expect: a key has one
+ * value, and the calls on a key take effect in their order.
+ *
+ * The adapters import this class through the package's name, and not by a relative path. A project may contain two
+ * copies of the client, and only in this way do they get the copy whose error classes match those of the program's
+ * client.
  */
 import { nextTick, warn } from "#platform";
 import { at, errorAt } from "../buckets/error-at.js";
@@ -12,23 +16,28 @@ import type { Change, Stored } from "./changes.js";
 import { clientFrom, type AdapterOptions } from "./client-source.js";
 import { PlainBucket, storedOf } from "./plain-bucket.js";
 
-/** The writes of a key that share their requests. One round runs, and at most one waits for it. */
+/**
+ * A group of writes of one key that are combined into one request, with a read before it if needed. For each key, one
+ * round runs at a time, and new writes collect in the next.
+ */
 interface Round {
   readonly changes: Change[];
   hasBegun: boolean;
   readonly written: ReturnType<PlainBucket["write"]>;
-  /** Never rejects. */
+  /** Resolves when the round has ended, whether or not its write has succeeded. */
   readonly ended: Promise<unknown>;
 }
 
-/** How many keys of a list are deleted together. */
+/** How many keys `deleteAll` collects from its list before it deletes them concurrently. */
 const PAGE_KEYS = 1_000;
 
 export class PlainStore {
   readonly #name: string;
   #opening: Promise<PlainBucket> | undefined;
   #burst: Burst | undefined;
-  /** The last round of each key that is being written. */
+  /**
+   * For each key that is being written, its latest group of combined writes, whether that is running or still waiting.
+   */
   readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
 
@@ -39,7 +48,8 @@ export class PlainStore {
     if (!options?.client || !["object", "function"].includes(typeof options.client))
       throw new TypeError("the adapter needs a client, such as { client: connect(seeds) }");
     this.#name = options.bucket ?? library;
-    // The calls report a failed connection. Until the first one, it must not end the process as an unhandled rejection.
+    // If `client` is a promise that rejects, the adapter's calls report the error. Handle it here too, so that it does
+    // not end the process as an unhandled rejection before the first call.
     Promise.resolve(options.client).catch(() => {});
   }
 
@@ -56,7 +66,10 @@ export class PlainStore {
     if (errors.has(place)) throw errorAt(shownKey(this.#name, key), errors.get(place));
   }
 
-  /** Runs `work` for all items. Rejects with the first error, but only when no request runs any more. */
+  /**
+   * Runs `work` for all items concurrently. If any fails, it rejects with the first error, but only after all have
+   * settled.
+   */
   async each<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
     const results = items.map((item) => work(item));
     await Promise.allSettled(results);
@@ -68,7 +81,7 @@ export class PlainStore {
   }
 
   async *entries(prefix: string): AsyncGenerator<readonly [string, Stored]> {
-    // The adapters write no sort keys.
+    // Skip items with a sort key. The adapters write none, so those belong to someone else.
     for await (const entry of (await this.#forList()).bucket.entries({ prefix }))
       if (!entry.sort) yield [entry.key, storedOf(entry)];
   }
@@ -80,7 +93,10 @@ export class PlainStore {
     await deletePage();
   }
 
-  /** Resolves when the watch has begun, with the function that ends it. After a reset, each key counts as changed. */
+  /**
+   * Calls `onChange` for each change of a key with `prefix`. Resolves, once the watch has begun, with a function that
+   * ends it. If changes may have been missed (a `reset` event), every existing key is reported as changed.
+   */
   watch(prefix: string, onChange: (key: string, isDeleted: boolean) => void): Promise<() => void> {
     const ending = new AbortController();
     const { signal } = ending;
@@ -100,14 +116,16 @@ export class PlainStore {
       const follow = async ({ bucket }: PlainBucket): Promise<void> => {
         for await (const event of bucket.watch({ prefix, signal })) {
           if (event.type === "change") report(event.key, event.deleted);
-          // A reset often follows an outage, which the list may still meet. A second `ready` follows a change of the bucket's kind.
+          // After a `reset`, or a second `ready` because the bucket has changed its kind, report all keys. Retry that
+          // list, because a reset often follows an outage that may not be over yet.
           else if (hasBegun) await untilAnswered(reportAll, { closed: signal });
           hasBegun = true;
           resolve(end);
         }
       };
       this.#watches.add(ending);
-      // unstorage never asks a second time for a watch that has failed to begin.
+      // Keep retrying while the cluster is unreachable, because unstorage never asks again for a watch that has failed
+      // to begin.
       void untilAnswered(() => this.#use(follow), { closed: signal })
         .catch((error: unknown) => {
           if (signal.aborted) return;
@@ -147,7 +165,10 @@ export class PlainStore {
     return (this.#burst ??= new Burst()).run((pace) => this.#use(work, pace));
   }
 
-  /** A bucket that is empty, or was deleted, can change its kind. It then refuses `work`, which is repeated for the new kind. */
+  /**
+   * Runs `work` on the opened bucket. A bucket that is empty or was deleted can change between strongly and eventually
+   * consistent, and then rejects the requests. In that case, this opens it again, and repeats `work`.
+   */
   async #use<T>(work: (opened: PlainBucket) => Promise<T>, pace?: Pace): Promise<T> {
     const opening = this.#open();
     const opened = await opening;
@@ -162,13 +183,19 @@ export class PlainStore {
     }
   }
 
-  /** A list cannot be repeated once it has begun, so it asks for the bucket's kind first. */
+  /**
+   * Opens the bucket for a list, after the pending writes have ended. It always asks anew whether the bucket is
+   * strongly consistent, because a list cannot be repeated once it has yielded keys.
+   */
   async #forList(): Promise<PlainBucket> {
     await this.#writesEnded();
     return this.#ask();
   }
 
-  /** Asks for the bucket's kind once, and again after a failure. */
+  /**
+   * Opens the bucket, which asks the cluster whether it is strongly consistent. The result is cached, unless that
+   * fails.
+   */
   #open(): Promise<PlainBucket> {
     return (this.#opening ??= this.#ask().catch((error: unknown) => {
       this.#opening = undefined;

@@ -1,8 +1,11 @@
-/** What a call is about: a key, or in an ordered bucket one item of a key. */
+/** The types and helpers for what a call addresses: a key, or in an ordered bucket one item of a key. */
 import { shownNames, sortProblem } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 
-/** An item of an ordered bucket. Without a sort key it is the same as the key alone, which there means the empty sort key. */
+/**
+ * A key with the sort key of one of its items. Leaving out `sort` is the same as passing the key alone, which in an
+ * ordered bucket means the empty sort key.
+ */
 export interface ItemKey {
   readonly key: string;
   readonly sort?: string | undefined;
@@ -10,31 +13,40 @@ export interface ItemKey {
 
 export type Key = string | ItemKey;
 
-/** Has no `sort` field unless there is a sort key. What plain JavaScript passes instead of a key stays as it is, for the check that refuses it. */
+/**
+ * Converts a key to a new `{ key, sort }` object, which has no `sort` field unless there is a sort key. An invalid
+ * argument from plain JavaScript is passed on as `key`, so that the later check can reject it.
+ */
 export function itemKeyOf(key: Key): ItemKey {
   if (typeof key !== "object" || key === null || !("key" in key)) return { key };
   return key.sort === undefined ? { key: key.key } : { key: key.key, sort: key.sort };
 }
 
-/** What a call keeps of its key: the program may change its object for the next call while this one waits. */
+/**
+ * Copies a key that is an object. A call needs its own copy, because the program may change the object for its next
+ * call while this one is pending.
+ */
 export function copyOfKey(key: Key): Key {
   return typeof key === "string" ? key : itemKeyOf(key);
 }
 
-/** For a call that must have a sort key. @throws ValidationError, because a missing one would name another item. */
+/**
+ * Builds the key of an item, for a call that requires a sort key.
+ * @throws ValidationError if `sort` is undefined, because that would address the item with the empty sort key.
+ */
 export function itemOf(key: string, sort: string): ItemKey {
   if (sort === undefined) throw new ValidationError("bad-parameter", sortProblem(sort) as string);
   return { key, sort };
 }
 
-/** A text that no other key or item has, for maps. */
+/** Returns a string that uniquely identifies a key or an item in a bucket, for use as a key in maps. */
 export function nameOf(bucket: string, named: Key): string {
   if (typeof named === "string") return `${bucket}/${named}`;
   const { key, sort = "" } = itemKeyOf(named);
   return sort === "" ? `${bucket}/${key}` : `${bucket} ${JSON.stringify(String(key))}${sort}`;
 }
 
-/** The same for maps that all clients of a process share. */
+/** Like `nameOf`, but it includes the cluster's ID. It is for maps that all clients of a process share. */
 export function clusterKeyOf(
   bucket: { readonly name: string; readonly transport: { readonly cluster: string } },
   named: Key,
@@ -42,12 +54,15 @@ export function clusterKeyOf(
   return `${bucket.transport.cluster}/${nameOf(bucket.name, named)}`;
 }
 
-/** A key alone and its empty sort key have one name, but a bucket that is not ordered refuses the second. So they share no request. */
+/**
+ * Whether a key has an explicit sort key, even an empty one. `"k"` and `{ key: "k", sort: "" }` have the same `nameOf`,
+ * but a bucket that is not ordered rejects the second. So updates that differ in this must not share a request.
+ */
 export function hasSort(key: Key): boolean {
   return typeof key !== "string" && itemKeyOf(key).sort !== undefined;
 }
 
-/** For messages. */
+/** Formats a bucket and key for error messages and warnings. */
 export function shownKey(bucket: string, named: Key): string {
   return shownNames({ bucket, ...itemKeyOf(named) });
 }

@@ -5,9 +5,12 @@ import { base64url, loadHash64, randomUUID, sha256, utf8 } from "#platform";
 /** Up to this length, a JavaScript loop over ASCII is faster than calling the native decoder (measured). */
 const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
-/** Reused buffer for the input of a hash. Contexts and names are short. */
+/** A reused buffer for the input of `keyedHash`. It fits the usual inputs, which are contexts and idempotency keys. */
 const hashed = new Uint8Array(512);
-/** Names of buckets, fields and content types come again and again. Comparing bytes is cheaper than making a string. */
+/**
+ * A cache of short strings that were recently decoded. Names of buckets, fields and content types recur constantly, and
+ * comparing bytes is cheaper than creating a string.
+ */
 const recentTexts = new Array<string>(256).fill("");
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -60,18 +63,24 @@ export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
   return sha256(joined, KEYED_HASH_BYTES);
 }
 
-/** A text of 43 characters that stands for `text`, however long that is. */
+/** Returns the SHA-256 of `text` in base64url, which always has 43 characters. */
 export function hashOfText(text: string): string {
   return base64url(sha256(utf8(text)));
 }
 
-/** Gives the same random name at each call. It is drawn at the first, because edge workers refuse random numbers while modules load. */
+/**
+ * Returns a function that returns the same random UUID at each call. The UUID is generated at the first call, because
+ * edge workers do not allow random numbers while modules load.
+ */
 export function drawnOnce(): () => string {
   let name: string | undefined;
   return () => (name ??= randomUUID());
 }
 
-/** The returned functions are synchronous. */
+/**
+ * Creates the hash and text functions that the core needs. Only loading the hash function is asynchronous; the
+ * functions themselves are synchronous.
+ */
 export async function createPrimitives(): Promise<Primitives> {
   return { text: nodeText, hash64: await loadHash64(), keyedHash };
 }

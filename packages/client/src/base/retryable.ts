@@ -5,12 +5,16 @@ import { pause, type CallEnds } from "../waits/aborts.js";
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
 
-/** Errors that are no outage, such as a sign-out, tend to last, so the pauses after them grow further. */
+/**
+ * The longest pause before a retry, after an error that is not an outage, such as a sign-out. Such errors tend to last,
+ * so the pause may grow longer than `PAUSE_MAX_MS`.
+ */
 const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
- * A write that is in doubt is repeated for at most this long. The cluster remembers it for ten minutes, and would apply it again
- * after that. The rest is left for the last attempt (SPEC, I1252).
+ * For how long a write with an unknown outcome may be retried. The cluster keeps its deduplication record for ten
+ * minutes, and would apply a later retry a second time. The other five minutes are a margin for the last attempt (SPEC,
+ * I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -26,7 +30,10 @@ const passing: ReadonlySet<KvorumErrorCode> = new Set<KvorumErrorCode>([
   "transaction-conflict",
 ]);
 
-/** An error of the cluster or the client. `members` is set if the quorum exceeds the number of members; a retry cannot change that. */
+/**
+ * An error from the cluster or the client. `members` is set if R or W exceeds the number of members, and then a retry
+ * cannot succeed.
+ */
 interface Said {
   readonly code: KvorumErrorCode;
   readonly members?: number | undefined;
@@ -43,14 +50,19 @@ export function isPassing(said: Said): boolean {
   return passing.has(said.code) && said.members === undefined && !(said instanceof NodeEndedError);
 }
 
-/** Whether an error is that of an outage. A client that is connected meets `protocol` when a proxy answers in a member's place. */
+/**
+ * Whether an error may be caused by an outage, so that it is worth waiting and trying again. That includes `protocol`,
+ * which a client that has already connected gets if a proxy responds in place of a member that is down.
+ */
 export function isTemporary(error: unknown): error is KvorumError {
   return error instanceof KvorumError && (isPassing(error) || ["protocol", "session-not-met"].includes(error.code));
 }
 
 /**
- * Whether `live` and `watch` go on after an error (SPEC, I1255). A token function may give a valid token again. What is refused from the
- * start is a mistake of the program, but a permission or a value that was good once may be so again.
+ * Whether `live` and `watch` keep retrying after an error, instead of ending (SPEC, I1255). They retry during outages,
+ * and after `unauthorized` if a token function may provide a valid token again. `forbidden` and `bad-value` are retried
+ * only if the query has worked before (`hasWorked`), because from the start they indicate a mistake in the program.
+ * `forbidden` also needs a token function.
  */
 export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked = false): error is KvorumError {
   if (!(error instanceof KvorumError)) return false;
@@ -59,13 +71,19 @@ export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked 
   return error.code === "bad-value" ? hasWorked : isTemporary(error);
 }
 
-/** The pause of an editor or a live query after `failures` errors in a row, of which `error` was the last. */
+/**
+ * Returns how long an editor or a live query pauses before it retries, after `failures` errors in a row, of which
+ * `error` was the last.
+ */
 export function retryPauseMs(error?: unknown, failures = 1): number {
   const mostMs = isTemporary(error) ? PAUSE_MAX_MS : REFUSED_PAUSE_MAX_MS;
   return Math.min(mostMs, PAUSE_MAX_MS * 1.2 ** (failures - 1)) * (0.5 + Math.random() / 2);
 }
 
-/** Repeats `ask` for as long as its errors are temporary. */
+/**
+ * Retries `ask` with exponential backoff and without a deadline, for as long as `goesOn` accepts its errors. By
+ * default, those are the temporary ones.
+ */
 export async function untilAnswered<T>(
   ask: () => Promise<T>,
   ends: CallEnds,

@@ -6,19 +6,25 @@ import { msOf, secondsOf } from "./durations.js";
 import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";
 
-/** Shared by all calls without options, which are nearly all. `checkOptions` recognises this object and skips its checks. */
+/**
+ * The default options of a call. Nearly all calls have none, and the code recognizes this one object and skips its
+ * checks of the options.
+ */
 export const NO_OPTIONS = {} as const;
 
-/** Set for the bucket of locks. */
+/** The option `isUrgent`, which lets requests bypass the client's other traffic. Only the bucket of locks sets it. */
 export type Urgency = Pick<RawGetOptions, "isUrgent">;
 
 /**
- * Options that their caller completes. They have every field from the start, because adding one to a spread copy is slow in V8: it was
- * half of a put's cost.
+ * A mutable version of a transport's options, so that the caller can fill in more fields. The objects have every field
+ * from the start, because adding a field to a spread copy is slow in V8: it was half of a put's cost.
  */
 type Open<O> = { -readonly [K in keyof O]: O[K] };
 
-/** @throws ValidationError for an invalid option. */
+/**
+ * Builds the transport's options for a read from the call's options (`each`) and the bucket's defaults.
+ * @throws ValidationError for an invalid option.
+ */
 export function readingOf(
   each: ReadOptions,
   bucket: BucketDefaults & Urgency,
@@ -47,7 +53,11 @@ export function readingOf(
 
 const NO_CONTEXT = new Uint8Array(0);
 
-/** `register`: given for a key of a consistent bucket. @throws ValidationError for an invalid option. */
+/**
+ * Builds the transport's options for a write from the call's options (`each`) and the bucket's defaults. `register` is
+ * given only for a key of a strongly consistent bucket.
+ * @throws ValidationError for an invalid option.
+ */
 export function writingOf(
   each: PutOptions,
   bucket: BucketDefaults & Urgency & { readonly resolve?: object | undefined },
@@ -72,7 +82,8 @@ export function writingOf(
     ifVersion: register?.ifVersion,
     patch: register?.patch,
     keepsValue: register?.keepsValue,
-    // The writes of a lock follow a read, and must pass the reads of its waiters.
+    // A lock's write always follows a read, so it counts as the next step of a call. It then goes ahead of the queued
+    // reads of those who wait for the lock.
     isNextStep: register?.isNextStep ?? bucket.isUrgent,
     isUrgent: bucket.isUrgent,
     document: undefined,

@@ -8,10 +8,17 @@ export type BucketChange = Omit<ChangeInSeconds, "ttl"> & {
   readonly ttl?: Duration | null;
 };
 
-/** With `n`, so that a program can pass on what `configuration` gave. */
+/**
+ * The names that `configure` accepts without a warning. `n` cannot be changed, but is listed so that a program can pass
+ * on the result of `configuration`.
+ */
 export const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes", "indexes", "n"];
 
-/** A retry reads the change again, when the program may have altered its object for the next bucket. Mistakes are kept, for the transport to refuse. */
+/**
+ * Copies the argument of `configure`, and converts its `ttl` to seconds. A retry reads the change again, and by then
+ * the program may have modified its object for the next bucket. Invalid settings are kept as they are, so that the
+ * transport rejects them.
+ */
 export function copyOfChange(change: BucketChange): ChangeInSeconds {
   if (typeof change !== "object" || change === null) return change;
   const copy: Record<string, unknown> = { ...change };

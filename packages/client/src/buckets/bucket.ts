@@ -55,12 +55,16 @@ import { liveOf, type Live, type LiveOptions } from "./live.js";
 import type { LiveScope } from "./live-scopes.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
 
-/** Fewer values gain nothing by sharing messages. */
+/**
+ * `putMany` sends its values in batches only if it has at least this many. Fewer gain nothing from sharing messages.
+ */
 const GROUP_MIN = 16;
 
 /**
- * Create it with `kv.bucket(name, …)`, which sends nothing. `Found` is the type that reads return: {@link Resolved} if the bucket has a
- * resolver, otherwise {@link Siblings}. `In` is what writes take besides `T`: the input type of a schema.
+ * An eventually consistent bucket with typed values. Create it with `kv.bucket(name, …)`, which sends no request.
+ *
+ * `Found` is the type that reads return: {@link Resolved} if the bucket has a resolver, otherwise {@link Siblings}.
+ * `In` is what writes accept besides `T`: the input type of a schema.
  */
 export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In = never> {
   static {
@@ -158,9 +162,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Writes many keys. The result has one entry for each, in the order of `entries`; an entry that fails does not reject the whole call.
-   * Paced like {@link getMany}. Small values of new keys share their messages and flushes. Entries of a long list begin when there is room: await the
-   * result before you write their keys again. Under one `idempotencyKey`, each entry takes effect once.
+   * Writes many keys. The result has one outcome for each entry, in the order of `entries`. An entry that fails does
+   * not reject the whole call.
+   *
+   * Like {@link getMany}, it limits how much is in flight at once. Small values of new keys are sent and written to
+   * disk in batches. The later entries of a long list start only when there is room, so await the result before you
+   * write their keys again. If you repeat the call with the same `idempotencyKey`, each entry takes effect once.
    */
   async putMany(
     entries: Iterable<Entry<T | In> | (Entry<T | In> & ItemKey)>,
@@ -168,10 +175,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   ): Promise<PutOutcome[]> {
     options = copyOfOptions("put", options);
     let all: (Entry<T | In> & ItemKey)[] = [...entries];
-    // The rows of a program for 0.1.0 may have a field `sort` of their own. In an ordered bucket it is a mistake, which `put` refuses.
+    // A program written for release 0.1.0 may pass rows that have a `sort` field of their own, which is no string.
+    // Ignore such a field, unless the bucket is ordered. There it is a mistake, and `put` rejects it.
     if (all.some(hasForeignSort) && !(await this.#mayBeOrdered(options ?? NO_OPTIONS)))
       all = all.map((entry) => (hasForeignSort(entry) ? { ...entry, sort: undefined } : entry));
-    // Two writes of one key must keep their order, which only single puts do.
+    // Use batches only if all keys are different. Two writes of one key must keep their order, and only single puts
+    // guarantee that.
     const paced = this.#paced({
       isWorthwhile:
         all.length >= GROUP_MIN &&
@@ -181,8 +190,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Reads, writes and deletes many keys, each on its own. The result has one entry for each operation, in their order; one that fails does not reject the whole
-   * call. Operations on one key run in their order, all others at the same time.
+   * Reads, writes and deletes many keys. It is not atomic: the result has one outcome for each operation, in their
+   * order, and one that fails does not reject the whole call. Operations on the same key run in their order, and all
+   * others run concurrently.
    */
   async batch<const O extends readonly BatchOperation<T | In>[]>(
     operations: O,
@@ -192,9 +202,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
-   * at the same time remains. It also takes the options that a `put` had. In an ordered bucket, it deletes one item and not the key's
-   * collection: delete a Yjs document with `deleteDoc`.
+   * Deletes the versions that `context` covers. Without a context, it deletes those that a quorum read sees now. A
+   * value that another client writes concurrently remains. It accepts the options of `put` too, so that you can pass
+   * the same object to both.
+   *
+   * In an ordered bucket, it deletes one item, and not the key's whole collection. To delete a Yjs document, use
+   * `deleteDoc`.
    */
   async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
@@ -207,10 +220,15 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Reads the key, resolves its siblings, calls `change` with the value (undefined if there is none), and writes the result with the
-   * context of the read. Updates of the same key by this process run one after the other, and those that wait share one read and one write. The value keeps what is left of its expiry,
-   * unless `ttl` is given. The result has `expires` if it was kept; the time that follows from a `ttl` is known to the next `get`. If `change` throws, the call rejects with that error and writes nothing. It rejects with a ConflictError if the
-   * key has several versions and no resolver merges them.
+   * Reads the key, resolves its siblings, calls `change` with the value (undefined if there is none), and writes the
+   * result with the context of the read. Updates of the same key by this process run one after the other, and those
+   * that are queued share one read and one write.
+   *
+   * The value keeps its expiry, unless `ttl` is given. The result has `expires` only if the expiry was kept; after a
+   * new `ttl`, the next `get` reports it.
+   *
+   * If `change` throws, the call rejects with that error and writes nothing. It rejects with a ConflictError if the key
+   * has several versions and no resolver merges them.
    */
   async update(
     key: Key,
@@ -230,10 +248,12 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Changes a JSON value in one request, and returns the new one. An owner of the key merges its siblings by the bucket's rules, and applies the patch once,
-   * also if it is sent again. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or else the fields to set.
-   * With a schema, the client first reads the value and checks what the patch would make of it.
-   * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the value.
+   * Changes a JSON value in one request, and returns the new value. A replica merges the key's siblings by the bucket's
+   * merge rules, and applies the patch once, even if it is retried. A missing key counts as `{}`. The patch is either
+   * `{ set, increment, add, remove }`, or an object with the fields to set. With a schema, the client first reads the
+   * value, and validates the result that the patch would have.
+   * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the
+   * value.
    */
   async patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Resolved<T>> {
     key = copyOfKey(key);
@@ -248,8 +268,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Sets how long the value stays from now on, in seconds (0: it never expires), and keeps the value itself. Several versions are merged as by `update`.
-   * A delete at the same time wins over it. Returns undefined if the key has no value.
+   * Sets the key's time to live, in seconds from now (0: it never expires), without changing its value. Siblings are
+   * merged as by `update`. A concurrent delete wins over a touch. Returns undefined if the key has no value.
    */
   async touch(
     key: Key,
@@ -277,8 +297,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Items on which the codec or the resolver
-   * fails are reported at the end: see `onUnreadable`.
+   * Lists the keys like {@link keys}, each with what `get` would return. In an ordered bucket, it lists every item.
+   * Items on which the codec or the resolver fails are reported at the end: see `onUnreadable`.
    */
   entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): Listing<Listed<Resolved<T>> & WithCursor>;
   entries(options?: EntriesOptions<T>): Listing<Listed<Found> & WithCursor>;
@@ -292,8 +312,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). It begins when the loop
-   * does, and resumes by itself after any outage. It rejects only for errors that waiting does not mend, such as a revoked token or a closed client.
+   * Yields the changes of a key, a prefix or the whole bucket, until you leave the loop or `signal` aborts
+   * (docs/guide/watch.md). The watch starts when the loop does, and resumes by itself after any outage. It rejects only
+   * for permanent errors, such as a revoked token or a closed client.
    */
   watch(options: WatchOptions & { readonly resolve: Resolver<T> }): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent<Found>, void>;
@@ -303,27 +324,37 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options, or in one of `also` (docs/guide/browsers.md).
-   * It skips a result that equals the last one. During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
+   * Runs a live query (docs/guide/browsers.md). It yields the result of `read` at once, and again after each change
+   * that {@link watch} would report with these options, or that happens in a bucket or collection in `also`. A result
+   * that equals the previous one is skipped.
+   *
+   * During an outage it yields the last result with an `error`, and retries. Any other error ends the loop, including
+   * one that `read` throws.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return liveOf(this.liveScope(), read, options);
   }
 
-  /** @internal What a live query follows for this bucket, or for its collection `key`. */
+  /** @internal Describes what a live query must watch for this bucket, or for the collection `key` in it. */
   liveScope(key?: string): LiveScope {
     return { bucket: this.name, transport: this.#transport, key };
   }
 
-  /** @internal Stands for the client, so that React's hooks recognize a bucket that is opened anew at each render. */
+  /**
+   * @internal An object that identifies the client. With it and the name, React's hooks recognize the same bucket even
+   * if the program opens it anew at each render.
+   */
   get owner(): object {
     return this.#closed;
   }
 
-  /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
+  /**
+   * Returns the collection of `key`: its items, sorted by their sort keys. The bucket must be ordered: see the option
+   * `ordered`.
+   */
   collection(key: string): Collection<T, Found, In> {
     const range = (options: RangeOptions<T> = {}): Listing<unknown> => listing(this.#range(key, options));
-    // The cast adds the overload by which a resolver among the options changes the result.
+    // The cast adds the overload of `range` whose result type changes if the options contain a resolver.
     return collectionOf<Collection<T, Found, In>>(this, key, { range: range as Collection<T, Found>["range"] });
   }
 

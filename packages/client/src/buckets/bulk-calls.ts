@@ -1,4 +1,7 @@
-/** `putMany` and `batch`, as the single calls of an available bucket or of its documents. */
+/**
+ * Implements `putMany` and `batch` of eventually consistent buckets and of documents, as one single-key call for each
+ * entry.
+ */
 import type { ItemKey, Key } from "../base/key.js";
 import { NO_OPTIONS } from "./asked.js";
 import type { Written } from "./found.js";
@@ -15,7 +18,10 @@ interface SingleCalls<T> {
   delete(key: Key, options: PutOptions): Promise<Written>;
 }
 
-/** `waits`: whether an entry waits for the earlier ones of its key. */
+/**
+ * Puts each entry, and returns their outcomes. With `waits`, an entry starts only when the earlier entries of the same
+ * key have ended.
+ */
 export function putEach<T>(
   paced: SingleCalls<T>,
   all: readonly (Entry<T> & ItemKey)[],
@@ -31,7 +37,8 @@ export function putEach<T>(
       ...optionsOf(entry),
       context,
       ...(entry.ifAbsent === true && { ifAbsent: true }),
-      // So that `put` refuses it.
+      // These buckets do not support `ifVersion`. Pass it on, so that `put` rejects it instead of writing
+      // unconditionally.
       ...("ifVersion" in entry && { ifVersion: entry.ifVersion }),
       ...((ttl ?? expires) !== undefined && { ttl, expires }),
     });

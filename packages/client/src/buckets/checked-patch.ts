@@ -1,6 +1,9 @@
 /**
- * The cluster knows no schema. So the client applies a patch itself, to the value as a read shows it, and lets the schema see the
- * result before it is written (SPEC, I632, I1190).
+ * Validates a patch against the bucket's schema, which the cluster does not know. The client applies the patch itself
+ * to the value that a read returns, and runs the schema on the result before anything is written (SPEC, I632, I1190).
+ *
+ * A patch's *start* is the value to which it must be applied: the stored value, after the schema's migration and with
+ * the defaults that the patch needs.
  */
 import {
   isJsonObject,
@@ -38,7 +41,10 @@ export type Typed = Pick<Held, "bytes" | "contentType">;
 export interface PatchBody {
   readonly bytes: Uint8Array;
   readonly type: PatchType;
-  /** It would replace the whole value, which its caller may not know. So it is checked against that value first. */
+  /**
+   * Whether the patch would replace the whole value, which its caller may not realize. Such a patch is first checked
+   * against the current value.
+   */
   readonly isSuspect: boolean;
   /** The caller has asked for a JSON Merge Patch, and so knows that `null` removes a field. */
   readonly isExplicit: boolean;
@@ -48,18 +54,26 @@ interface SentPatch {
   readonly patch: PatchBody;
   readonly old: Typed | undefined;
   readonly idempotencyKey: string | undefined;
-  /** Called if the patch must start from another value than `old`. */
+  /**
+   * Writes `start` to the key. It is called before the patch is sent, if the patch must be applied to a value other
+   * than the stored one (`old`), because the schema has migrated that or added defaults.
+   */
   readonly storeStart: (start: Typed) => Promise<unknown>;
 }
 
 const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
 
-/** The calls with an idempotency key that have passed, with the patch if it has got defaults. A retry would be checked against its own result. */
+/**
+ * Remembers the patches with an idempotency key that have passed validation. If the program repeats such a call, it
+ * must not be validated again, because the value may already contain its result. The entry is the patch to send if the
+ * schema has added defaults to it, and otherwise `true`.
+ */
 const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
 
 /**
- * For a patch that its owner applies, so that another write can come between. Other faults are left to the cluster to name.
- * Returns the patch to send.
+ * Validates a patch that an owner will apply, and returns the bytes to send, which may have got the schema's defaults.
+ * The check is not atomic with the patch, so another write can come in between. If the patch cannot be applied at all,
+ * it is returned unchanged, and the cluster reports the error.
  */
 export async function preparePatch<T>(
   place: Place<T>,
@@ -83,7 +97,11 @@ export async function preparePatch<T>(
   return sent.bytes;
 }
 
-/** A start may lack required fields that only the patch sets. It is then stored with those, which the patch sets once more. */
+/**
+ * Returns a form of `start` that the schema accepts, so that it can be stored before the patch is sent. `start` may
+ * lack required fields that only the patch sets. It then gets those fields here, and the patch later sets them again,
+ * which does no harm.
+ */
 async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed, deadline: Deadline): Promise<Typed> {
   try {
     await accepted(place.codec, start, deadline);
@@ -96,7 +114,10 @@ async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed,
   }
 }
 
-/** The patch with increments of 0, and with no elements to add or remove. */
+/**
+ * Returns the patch with all increments changed to 0, and with no elements to add or remove. It still creates the same
+ * fields, but can be applied before the real patch without counting twice.
+ */
 function withoutCounting(patch: PatchBody): PatchBody {
   const parsed = parsePatch(patch.type, textOf(patch.bytes));
   if (!parsed.ok || parsed.patch.type === MERGE_PATCH_TYPE) return patch;
@@ -106,12 +127,15 @@ function withoutCounting(patch: PatchBody): PatchBody {
   return { ...patch, bytes: utf8(printJson(body)) };
 }
 
-/** An update has neither of these options. */
+/** Whether a patch with these options can run as an `update`, which supports neither `idempotencyKey` nor `expires`. */
 export function fitsUpdate({ idempotencyKey, expires }: PatchOptions): boolean {
   return idempotencyKey === undefined && expires === undefined;
 }
 
-/** The patch as an update, which writes exactly the value that the schema has seen. */
+/**
+ * Turns a patch into an update that applies it in the client. Unlike a patch that an owner applies, the update writes
+ * exactly the value that the schema has validated.
+ */
 export function patchAsUpdate<T, Result>(
   place: Target<T>,
   requests: Requests,
@@ -148,7 +172,10 @@ export function patchAsUpdate<T, Result>(
 
 type Start = Typed & Patchable;
 
-/** Undefined without a schema, and for a value that is not JSON. */
+/**
+ * Asks the schema for the value to which the patch must be applied: `old`, migrated and with the defaults that the
+ * patch needs. Returns undefined without a schema, and for a value that is not JSON.
+ */
 export function patchStart<T>(
   place: Place<T>,
   patch: PatchBody,
@@ -160,7 +187,10 @@ export function patchStart<T>(
   return after(inTime(given, deadline), (start) => start && { ...start, contentType });
 }
 
-/** What stands in for a missing document: the schema's defaults, if the patch needs any. */
+/**
+ * Returns the value to apply the patch to: `start` if the schema has provided one, and otherwise `old`. For a missing
+ * document, the result stays undefined unless the schema has added defaults.
+ */
 export function startOr(start: Start | undefined, old: Typed | undefined): Typed | undefined {
   return start === undefined || start.bytes === NO_FIELDS.bytes
     ? old
@@ -183,7 +213,11 @@ function checked<T>(
   );
 }
 
-/** A schema reports only that the field is missing, which puzzles a caller who has just given it the value `null`. */
+/**
+ * Returns advice to append to a schema's error, if that is about a field which the patch has set to `null`. In a merge
+ * patch, `null` removes the field. The schema then only reports that the field is missing, which would puzzle the
+ * caller.
+ */
 function adviceOnNull(patch: PatchBody, cause: unknown): string {
   const names = cause instanceof SchemaIssues ? partsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;
   if (names === undefined) return "";

@@ -19,7 +19,10 @@ import type { MergePatch, Operations } from "./patch.js";
 import type { Listing, Sorted } from "./value-lists.js";
 import type { WatchEvent, WatchOptions } from "./watch.js";
 
-/** The calls on one item, as a `Bucket` describes them for one key. `Sort` names the item. */
+/**
+ * The calls on one item of a collection. Each works like the method of `Bucket` with the same name, but takes a sort
+ * key.
+ */
 export interface ItemCalls<Sort, T, Found, In = never> {
   get(sort: Sort, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(sort: Sort, options?: ResolveOptions<T>): Promise<Found | undefined>;
@@ -35,13 +38,17 @@ export interface ItemCalls<Sort, T, Found, In = never> {
   touch(sort: Sort, ttl: Duration, options?: Omit<UpdateOptions<T>, "ttl" | "ifExists">): Promise<Written | undefined>;
 }
 
-/** `bucket.collection(key)` gives it, and sends nothing. Each item has its own versions, context and expiry. */
+/**
+ * The items under one key of an ordered bucket. Get it with `bucket.collection(key)`, which sends no request. Each item
+ * has its own versions, context and expiry.
+ */
 export interface Collection<T, Found = Resolved<T>, In = never>
   extends ItemCalls<string, T, Found, In>, ItemChanges<Found> {
   readonly key: string;
   /**
-   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It is no snapshot: an item that is written meanwhile may or
-   * may not appear. Items on which the codec or the resolver fails are reported at the end: see `onUnreadable`.
+   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. The list is not a
+   * snapshot: an item that is written meanwhile may or may not appear. Items on which the codec or the resolver fails
+   * are reported at the end: see `onUnreadable`.
    */
   range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): Listing<Sorted<Resolved<T>> & WithCursor>;
   range(options?: RangeOptions<T>): Listing<Sorted<Found> & WithCursor>;

@@ -11,17 +11,26 @@ import type { BucketModel } from "./options.js";
 
 type Model = { readonly [S in keyof BucketModel]-?: NonNullable<BucketModel[S]> };
 
-/** What a call needs of the declaration: a read nothing, a write the rules, and a search its index. */
+/**
+ * What a call needs from the declared settings: a read needs nothing, a write needs the merge rules, and a find needs
+ * its index.
+ */
 export type Need = "read" | "write" | { readonly index: string };
 
-/** Those of one client. Objects with the same declaration share it, so a program may open a bucket for each request. */
+/**
+ * All declarations of merge rules and indexes of one client. Bucket objects that declare the same share one
+ * `Declaration`, so a program may open a bucket for each request without checking its settings each time.
+ */
 export class Declarations {
   readonly #byBucket = new Map<string, Map<string, Declaration>>();
   readonly #deletions = new Map<string, number>();
 
   constructor(readonly transport: Transport) {}
 
-  /** Undefined if the options declare no rule and no index. @throws ValidationError */
+  /**
+   * Returns the shared `Declaration` for these options, or undefined if they declare no merge rule and no index.
+   * @throws ValidationError for an invalid rule or index.
+   */
   of(bucket: string, options: BucketModel & Kind): Declaration | undefined {
     const { merge = {}, indexes = {}, ordered, consistent } = options;
     const problem = bucketChangeProblem({ merge, indexes });
@@ -36,7 +45,10 @@ export class Declarations {
     return declaration;
   }
 
-  /** After this client has changed or deleted the bucket, objects that it opens declare again. After a deletion, so do the others. */
+  /**
+   * Call this after this client has changed or deleted the bucket. Bucket objects that are opened from now on check
+   * their declaration again. After a deletion, existing objects do so too.
+   */
   forget(bucket: string, isDeleted = false): void {
     this.#byBucket.delete(bucket);
     if (isDeleted) this.#deletions.set(bucket, (this.#deletions.get(bucket) ?? 0) + 1);
@@ -52,7 +64,10 @@ export class Declaration extends BucketKinds {
   protected readonly kind = "as declared";
   /** The settings that were last read; undefined before that, or if the token may not read them. */
   #config: BucketConfig | undefined;
-  /** How often this client had deleted the bucket then. */
+  /**
+   * The value of `deletions()`, the number of times that this client has deleted the bucket, when the settings were
+   * last read. It is -1 before that.
+   */
   #life = -1;
   /** Why the rules and indexes that the bucket lacks were not added. */
   #refusal: KvorumError | undefined;
@@ -66,20 +81,29 @@ export class Declaration extends BucketKinds {
     super(transport);
   }
 
-  /** Whether a call can be sent without {@link prepare}. A read does not bring back the settings of a deleted bucket. */
+  /**
+   * Whether a call can be sent without {@link prepare}. A read needs that only the first time, so it does not bring
+   * back the settings of a deleted bucket.
+   */
   isReady(need: Need): boolean {
     if (need === "read") return this.#life >= 0;
     return this.#life === this.deletions() && this.#obstacle(need) === undefined;
   }
 
-  /** Reads the settings, and adds what is missing. @throws KvorumError if the bucket still lacks what the call needs. */
+  /**
+   * Reads the bucket's settings, and adds the declared rules and indexes that are missing.
+   * @throws KvorumError if the bucket still lacks what the call needs.
+   */
   async prepare(need: Need, deadline: Deadline): Promise<void> {
     await this.ensure(this.bucket, false, deadline);
     const obstacle = this.#obstacle(need);
     if (obstacle !== undefined) throw obstacle;
   }
 
-  /** Whether the bucket had what the call needs. If a response says otherwise, it may have been deleted. */
+  /**
+   * Whether the settings that were last read contained a declared rule or index that this call needs. If so, a response
+   * that lacks it suggests that the bucket was deleted.
+   */
   expects(need: Need): boolean {
     return need !== "read" && namesIn(partsIn(this.model, this.#config, true), need).length > 0;
   }
@@ -99,10 +123,11 @@ export class Declaration extends BucketKinds {
     const { model, transport } = this;
     const life = this.deletions();
     const isFirst = life !== this.#life;
-    // Later on, what an operator has removed stays removed. Only the members can tell that from a deletion of the bucket.
+    // At first, `add` adds whatever is missing. Later, a rule or an index that an operator has removed must stay
+    // removed, so `restore` adds it only if the bucket was deleted. Only the members can tell these two cases apart.
     const mode = isFirst || this.#refusal !== undefined ? "add" : "restore";
     let config = await transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch(unlessForbidden);
-    // It was deleted, and only a write may create it again (I552).
+    // The strongly consistent bucket was deleted. Leave it so, because only a write may create it again (I552).
     if (model.consistent && config !== undefined && config.consistency !== "consistent") return;
     const missing = partsIn(mode === "add" ? model : partsIn(model, this.#config, true), config, false);
     let refusal: KvorumError | undefined;
@@ -115,7 +140,8 @@ export class Declaration extends BucketKinds {
       if (!(error instanceof KvorumError)) throw error;
       const why = isForbidden(error) ? "the token lacks the configure permission" : error.message;
       error.message = `cannot add ${namesIn(missing).join(", ")} to the bucket ${bucket}: ${why}`;
-      // The call that needed them has written nothing.
+      // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
+      // settings may have taken effect.
       if (isPassing(error) || error.effect !== "none") throw Object.defineProperty(error, "effect", { value: "none" });
       // A token that may not read the settings cannot tell whether anything is missing.
       if (mode === "add" && config !== undefined) refusal = error;
@@ -135,14 +161,17 @@ export class Declaration extends BucketKinds {
   }
 }
 
-/** The rules and indexes of the model whose paths and names the bucket has, or those that it lacks. */
+/**
+ * Filters the declared rules and indexes. With `has`, it returns those whose path or name is in the bucket's `config`,
+ * and otherwise those that are missing there.
+ */
 function partsIn({ merge, indexes }: Model, config: BucketConfig | undefined, has: boolean): Model {
   const some = <V>(declared: Readonly<Record<string, V>>, its: object = {}): Record<string, V> =>
     Object.fromEntries(Object.entries(declared).filter(([name]) => Object.hasOwn(its, name) === has));
   return { merge: some(merge, config?.merge), indexes: some(indexes, config?.indexes) };
 }
 
-/** In words. With `need`, only those that such a call needs. */
+/** Describes each rule and index in words, for messages. With `need`, it lists only those that such a call needs. */
 function namesIn({ merge, indexes }: Model, need?: Exclude<Need, "read">): string[] {
   const rules = typeof need === "object" ? [] : Object.keys(merge);
   const named = Object.keys(indexes).filter((name) => need === undefined || (need !== "write" && name === need.index));

@@ -1,4 +1,6 @@
-/** Searches by an index of a bucket's settings. It is the same for documents and consistent buckets (decision 86). */
+/**
+ * Implements `find`, the query on a secondary index, for both documents and strongly consistent buckets (decision 86).
+ */
 import { indexFilterProblem, indexNameProblem, keyProblem, type IndexFilter } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { shownKey } from "../base/key.js";
@@ -8,17 +10,25 @@ import type { RangeOptions } from "./options.js";
 import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
 
 /**
- * `equal` gives the values of the index's first paths, and `prefix`, `start` and `end` apply to the next one. The order is null,
- * false, true, numbers, strings by their UTF-8 bytes. A missing field, an object and a list count as null.
- * Give an integer beyond 2^53 as a bigint, which is compared exactly. The type for such options is `FindOptions<bigint>`.
+ * The options of `find`. `equal` gives the values for the first paths of the index, and `prefix`, `start` and `end`
+ * apply to the path after those. Values sort in this order: null, false, true, numbers, and strings by their UTF-8
+ * bytes. A missing field, an object and a list count as null.
+ *
+ * Pass an integer beyond 2^53 as a bigint, which is compared exactly. The type of such options is
+ * `FindOptions<bigint>`.
  */
 export interface FindOptions<Big extends bigint = never>
   extends IndexFilter<Big>, Omit<RangeOptions<never>, keyof IndexFilter | "resolve"> {}
 
-/** A search that ignored one of these would list documents that the program has meant to leave out. */
+/**
+ * Names that a program might mistake for filters of `find`. They cause an error instead of the usual warning, because
+ * ignoring a filter would list documents that the program meant to exclude.
+ */
 const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
 
-/** `key`: that of a collection, for a local index. */
+/**
+ * Lists the values that match in `index`. `key` is the collection's key if the index is local, and otherwise undefined.
+ */
 export function findOf<Found extends object, Names>(
   source: ValueSource<Found>,
   index: string,
@@ -53,7 +63,10 @@ export function findOf<Found extends object, Names>(
   return resultsOf<Found, Names, Item>(source, list, options);
 }
 
-/** A copy, which is not checked yet. A bigint becomes the nearest number, and its digits go with it. */
+/**
+ * Copies the filter out of a find's options, without validating it. The filter is sent as JSON, so each bigint is
+ * replaced by the nearest number, and the exact values go into the extra field `digits`.
+ */
 function filterOf({ equal = [], prefix, start, end }: IndexFilter<bigint>): IndexFilter & Pick<FindQuery, "digits"> {
   if (!Array.isArray(equal)) return { equal } as IndexFilter;
   const isBig = (value: unknown): value is bigint => typeof value === "bigint";

@@ -3,7 +3,10 @@ import { base64url } from "#platform";
 import { isBytes } from "../base/is-bytes.js";
 import { FoundSiblings } from "./found.js";
 
-/** Equal for equal data. Undefined if a part could change unseen, as a function or an object with private fields can, and for a cycle. */
+/**
+ * Returns a text that is equal for equal data. Returns undefined if the result cannot be compared in this way: if it
+ * has a cycle, or contains a function or an instance of a class, whose hidden state could differ.
+ */
 export function fingerprintOf(result: unknown): string | undefined {
   try {
     return JSON.stringify(result, printable);
@@ -12,7 +15,10 @@ export function fingerprintOf(result: unknown): string | undefined {
   }
 }
 
-/** JSON alone would confuse `undefined`, `NaN` and `null`, and take every map for `{}`. */
+/**
+ * The replacer for `JSON.stringify`. Plain JSON would confuse `undefined`, `NaN` and `null`, and would print every
+ * `Map` as `{}`.
+ */
 function printable(_name: string, part: unknown): unknown {
   if (typeof part === "function") throw new TypeError("not data");
   if (typeof part !== "object" || part === null) return `${typeof part} ${String(part)}`;

@@ -15,34 +15,41 @@ import type { ExplainOptions } from "./options.js";
 /** One value: the only version, or several that a resolver merged. */
 export interface Resolved<T> {
   readonly value: T;
-  /** Covers all versions that were read: a `put` or `delete` with this context replaces exactly those. */
+  /** The causal context of the read. A `put` or `delete` with it replaces exactly the versions that were read. */
   readonly context: string;
   /** The number of versions that the read found. */
   readonly siblings: number;
-  /** When the value expires, in milliseconds since the epoch; absent if it does not. Merged from several versions, it expires with the last of them. */
+  /**
+   * When the value expires, in milliseconds since the epoch. It is absent if the value does not expire. A value that
+   * was merged from several versions expires when the last of them does.
+   */
   readonly expires?: number;
   /** The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none. */
   readonly guessed?: readonly string[];
-  /** Only with `explain`. */
+  /** The trace of the request, if the call had the option `explain`. */
   readonly trace?: Trace;
 }
 
 /** The result of a write. */
 export interface Written {
   /**
-   * The context of this write. It covers this write and what it replaced, so a later `put` with it replaces exactly
-   * that.
+   * The causal context of this write. It covers the new version and those that it replaced, so a later `put` with it
+   * replaces exactly these.
    */
   readonly context: string;
   /**
-   * The number of versions that the key has now. With more than one, other programs wrote the key without knowing of this write; `update` resolves them.
+   * The number of versions that the key has now. More than one means that there are concurrent versions, which `update`
+   * resolves.
    */
   readonly siblings: number;
-  /** Only with `explain`. */
+  /** The trace of the request, if the call had the option `explain`. */
   readonly trace?: Trace;
 }
 
-/** Fields that are not set are left out, so that nearly all results have one shape. */
+/**
+ * Adds `expires` and `trace` to a result, if they are set. Otherwise the fields are left out, so that nearly all
+ * results have the same shape.
+ */
 export function foundValue<F extends object>(found: F, expires: number | undefined, trace: Trace | undefined): F {
   if (expires === undefined && trace === undefined) return found;
   return { ...found, ...(expires !== undefined && { expires }), ...(trace !== undefined && { trace }) };
@@ -50,7 +57,10 @@ export function foundValue<F extends object>(found: F, expires: number | undefin
 
 const warnedBuckets = new Set<string>();
 
-/** Adds `guessed`, and warns once for each bucket. */
+/**
+ * Adds the field `guessed` to a result, if `resolvers.fields()` had to choose values without knowing who changed them.
+ * It also warns of that, once for each bucket.
+ */
 export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflicted<T>): Resolved<T> {
   const { bucket } = trouble;
   if (guessed.length === 0) return found;
@@ -69,7 +79,7 @@ export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflic
 export interface Siblings<T> {
   readonly siblings: readonly Sibling<T>[];
   readonly context: string;
-  /** Only with `explain`. */
+  /** The trace of the request, if the call had the option `explain`. */
   readonly trace?: Trace;
 }
 
@@ -101,7 +111,7 @@ export function foundSiblings<T>(
   return new FoundSiblings(siblings, context, trace);
 }
 
-/** Passes the trace of an explained call to the function that asked for it. */
+/** If the call's option `explain` is a function, calls it with the trace. */
 export function tell({ explain }: ExplainOptions, trace: Trace | undefined): void {
   if (trace !== undefined && typeof explain === "function") explain(trace);
 }

@@ -1,4 +1,7 @@
-/** The one implementation of collections, for every kind of bucket: each call is the bucket's own, with the collection's key filled in. */
+/**
+ * Implements collections for every kind of bucket. Each method calls the bucket's method of the same name, with the
+ * collection's key filled in.
+ */
 import { sortProblem } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { itemOf, type ItemKey } from "../base/key.js";
@@ -8,19 +11,25 @@ import type { WatchEvent, WatchOptions } from "./watch.js";
 /** An entry of `putMany` or an operation of `batch` in a collection. It has a sort key, and needs no key. */
 export type OfItem<Entry> = Entry extends unknown ? Omit<Entry, "key" | "sort"> & { readonly sort: string } : never;
 
-/** How a collection follows the changes of its items. `prefix` applies to their sort keys. */
+/** The methods that watch the items of a collection for changes. Their option `prefix` applies to sort keys. */
 export interface ItemChanges<Found> {
   watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
   live<R>(read: () => R | Promise<R>, options?: Omit<LiveOptions, "key">): AsyncGenerator<Live<R>, void>;
 }
 
-/** A collection gets those that its bucket has. */
+/** The methods that act on one item. A collection gets each of these that its kind of bucket has. */
 const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "patch", "touch", "decide"];
 
-/** The collection's interface states the types, which differ by the kind of bucket. */
+/**
+ * An untyped method of a bucket. The real types differ by the kind of bucket, and are declared in each collection's
+ * interface.
+ */
 type Call = (...values: unknown[]) => unknown;
 
-/** `own`: the lists, and what else only this kind has. All methods are bound fields, because programs spread and destructure collections. */
+/**
+ * Builds the collection object for `key`. `own` has the methods that differ by the kind of bucket, such as `range`. All
+ * methods are own properties that do not use `this`, because programs spread and destructure collections.
+ */
 export function collectionOf<Collection>(bucket: object, key: string, own: Partial<Collection>): Collection {
   const call = (name: string, ...values: unknown[]): unknown =>
     (Reflect.get(bucket, name) as Call).apply(bucket, values);
@@ -42,11 +51,16 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
     live: (read: unknown, options?: object) => call("live", read, scopeOf(options)),
     ...own,
   };
-  // For React's hooks. A program that spreads or prints the collection does not see it.
+  // React's hooks and live queries need the collection's bucket. The property is not enumerable, so a program that
+  // spreads or prints the collection does not see it.
   return Object.defineProperty(collection, "bucket", { value: bucket }) as Collection;
 }
 
-/** @throws ValidationError if the entry could mean another item (SPEC, I436). */
+/**
+ * Returns `entry` with the collection's `key` filled in.
+ * @throws ValidationError if the entry has no sort key or has a different key, because it could then mean another item
+ * (SPEC, I436).
+ */
 function itemIn(key: string, entry: Partial<ItemKey>): ItemKey {
   const sort = entry?.sort as string;
   if (typeof sort !== "string") throw new ValidationError("bad-parameter", sortProblem(sort) as string);

@@ -11,8 +11,9 @@ export interface Stored {
 }
 
 /**
- * The places of the siblings that a resolver's result stems from, and whose type and expiry it keeps: the one whose value it returned,
- * or else all. Equal numbers or strings don't tell which sibling was meant; then all that have the value count.
+ * Returns the indexes of the siblings that a resolver's result comes from. The result inherits their content type and
+ * expiry. If the resolver has returned the value of a sibling, that is the source, and otherwise all siblings are.
+ * Several siblings may have the same number or string as their value, and then all of those count.
  */
 export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonly number[] {
   const all = [...siblings.keys()];
@@ -20,7 +21,10 @@ export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonl
   return chosen.length > 0 ? chosen : all;
 }
 
-/** Whether `value` is still what these bytes decode to. A resolver that merges into its first argument returns that sibling's value too. */
+/**
+ * Whether `value` still equals what the stored bytes decode to. That a resolver has returned a sibling's own object
+ * does not prove this, because it may have merged the other siblings into that object.
+ */
 export async function isStoredForm<T>(
   codec: Codec<T>,
   { value, context }: { readonly value: T; readonly context: string },
@@ -29,17 +33,26 @@ export async function isStoredForm<T>(
   return isDeepStrictEqual(await codec.decode(bytes.slice(), { contentType, context }), value);
 }
 
-/** The write options that keep `expires`. A value that never expires must not get the `ttl` of its bucket. */
+/**
+ * Returns the write options that preserve the expiry `expires`. For a value that never expires this is `ttl: 0`, or the
+ * write would get the bucket's default TTL.
+ */
 export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" | "expires"> {
   return expires === undefined ? { ttl: 0 } : { expires };
 }
 
-/** The content type that a codec gives a new value. One of plain JavaScript, such as a library's `{ encode, decode }`, may name none. */
+/**
+ * The content type that a codec gives a new value. A codec in plain JavaScript, such as a library's `{ encode, decode
+ * }`, may declare none, and gets the default.
+ */
 export function ownTypeOf({ contentType }: { readonly contentType?: string | undefined }): string {
   return contentType ?? DEFAULT_CONTENT_TYPE;
 }
 
-/** The content type for a value that replaces `siblings`: theirs, if all share one that the codec can write. */
+/**
+ * The content type for a value that replaces `siblings`. It is their content type, if they all have the same one and
+ * the codec can write it. Otherwise it is the codec's own.
+ */
 export function contentTypeOf<T>(codec: Codec<T>, siblings: readonly Pick<RawSibling, "contentType">[]): string {
   const [first] = siblings;
   if (first === undefined || codec.writes === undefined) return ownTypeOf(codec);

@@ -1,4 +1,7 @@
-/** Gives a bucket its kind, consistent or ordered, when a client first uses it as such. After a deletion, only a write does so again (SPEC, I552). */
+/**
+ * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
+ * when the client first uses it. If the bucket is deleted later, only a write gives it that kind again (SPEC, I552).
+ */
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
@@ -6,10 +9,13 @@ import type { Deadline } from "../waits/deadline.js";
 import { tracked } from "../waits/read-tracking.js";
 import { now } from "../waits/time.js";
 
-/** A call asks again after a shared question only if it has this much more time than the call that asked. */
+/**
+ * Concurrent calls share one request for a bucket's settings. If that request fails, a call sends its own only if its
+ * deadline is at least this much later.
+ */
 const MORE_TIME_MS = 100;
 
-/** An unanswered request for a bucket's settings, and the deadline of the call that sent it. */
+/** A pending request for a bucket's settings, and the deadline of the call that sent it. */
 interface Asking {
   readonly answered: Promise<void>;
   readonly endMs: number;
@@ -18,11 +24,17 @@ interface Asking {
 export abstract class BucketKinds {
   protected abstract readonly kind: "consistent" | "ordered" | "as declared";
   protected readonly transport: Transport;
-  /** The buckets that are taken to have the kind, each with whether the token may read its settings. */
+  /**
+   * The buckets that this client believes to have the right kind. The value says whether the token may read the
+   * bucket's settings.
+   */
   protected readonly known = new Map<string, boolean>();
-  /** Calls that begin together share one question. */
+  /** The pending request for each bucket's settings, which concurrent calls share. */
   readonly #asking = new Map<string, Asking>();
-  /** The buckets that have ever been among the known ones. */
+  /**
+   * The buckets that have ever been in `known`. If one of these turns out to have the wrong kind, it was probably
+   * deleted.
+   */
   protected readonly used = new Set<string>();
 
   constructor(transport: Transport) {
@@ -35,21 +47,26 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Runs `work` once the bucket has the kind. If the bucket was deleted since, it is created again, and `work` is repeated. `isOrdered`: whether a bucket
-   * that this call creates is ordered too.
+   * Runs `work` once the bucket has the right kind. If `work` fails with `kind-fixed` because the bucket was deleted,
+   * the bucket is created again, and `work` is repeated. `isOrdered` says whether a bucket that this call creates
+   * should be ordered.
    */
   using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
     return work().catch(async (error: unknown) => {
       if (!isOtherKind(error)) throw error;
-      // All of them: a transaction nests one call for each of its buckets, and each that is known would double its requests.
+      // Forget all buckets, not only this one. A transaction nests one call of `using` for each of its buckets, and
+      // each bucket that is still known would retry too, doubling the number of requests.
       this.known.clear();
       await this.ensure(bucket, isOrdered, deadline);
       return work();
     });
   }
 
-  /** Resolves when the bucket has the kind. Rejects as `create` does. */
+  /**
+   * Resolves when the bucket is known to have the right kind, and calls `create` for that if necessary. Rejects with
+   * the error of `create`.
+   */
   async ensure(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.has(bucket)) return;
     let asking = this.#asking.get(bucket);
@@ -61,7 +78,8 @@ export abstract class BucketKinds {
     const { answered, endMs } = asking;
     await tracked(deadline.within("read", answered)).catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
-      // The short timeout of one call must not end the others.
+      // The shared request had the deadline of the call that sent it. A call with more time must not fail because of
+      // that, so it tries again.
       if (isPassing(error) && deadline.endMs - Math.max(endMs, now()) > MORE_TIME_MS)
         return this.ensure(bucket, isOrdered, deadline);
       if (!(error instanceof TimeoutError)) throw error;

@@ -1,6 +1,8 @@
 /**
- * Which options each call has. Plain JavaScript may pass others, from a typing mistake or from another store's API. They never stop the program, which
- * may pass its whole configuration: each gives one warning. Conditions, sort keys and a consistent bucket's quorums are refused instead.
+ * Lists the options that each call supports, and handles all others. Plain JavaScript may pass unknown options, from a
+ * typo or from another store's API. These only give one warning each, because a program may pass its whole
+ * configuration as options. The exceptions are conditions, sort keys, and quorums for a strongly consistent bucket:
+ * ignoring those would be dangerous, so they are rejected.
  */
 import { closest } from "@kvorum/core/checks";
 import { quorumProblem, type QuorumArg } from "@kvorum/core/client";
@@ -19,7 +21,7 @@ const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
 const VALUES = `${LIST} cursor onUnreadable`;
 const DEFAULTS = "timeout hedge resolve";
-/** What `documents`, `bucket` and `consistentBucket` all take. */
+/** The options that `kv.documents`, `kv.bucket` and `kv.consistentBucket` all take. */
 const OPEN = "timeout hedge schema bigint migrate ordered ttl indexes";
 
 const names = {
@@ -78,7 +80,7 @@ const names = {
 };
 const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(" ")]));
 
-/** What other stores call our options. */
+/** Patterns for the option names of other stores, each with the option of ours that a warning suggests instead. */
 const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(expir|ttl|timetolive|lifetime|maxage|[ep]x$)/i, "ttl"],
   [/^(timeout|deadline)/i, "timeout"],
@@ -102,7 +104,10 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(path|dir|folder|data)/i, "data"],
 ];
 
-/** A program that passes its data as options must not fill the memory, or its log. */
+/**
+ * The maximum number of different warnings. A program that passes its data as options would otherwise fill the memory,
+ * and its log.
+ */
 const WARNINGS_MAX = 100;
 const warned = new Set<string>();
 
@@ -112,20 +117,32 @@ export function warnOnce(about: string, advice: () => string): void {
   warn("KVORUM_UNKNOWN_OPTION", about + advice());
 }
 
-/** What reads, writes, lists, batches and watches give beside a context. */
+/**
+ * The fields, other than `context`, that results of calls can have. They cause no warning if a program passes a result
+ * as options.
+ */
 const RESULT_FIELDS = "value questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
 
-/** Programs pass a result as the options of a write, for its context. */
+/**
+ * Whether `options` is really the result of an earlier call. Programs pass a result as the options of a write, in order
+ * to use its `context`.
+ */
 function isResult(options: object): boolean {
   return "context" in options && ("siblings" in options || "questions" in options);
 }
 
-/** The result of a range has its item's sort key. */
+/**
+ * Whether `options` is the result of an earlier call for the same item as `key`. A result of a range has the field
+ * `sort`, which must then not be rejected as an option.
+ */
 function isResultOf(key: Key | undefined, options: { readonly sort?: unknown }): boolean {
   return typeof key === "object" && isResult(options) && key?.sort === options.sort;
 }
 
-/** `harmless`: further names that give no warning. `advice` replaces the guess at what was meant. */
+/**
+ * Warns once of each option that is not in `list`, and suggests what may have been meant. The names in `harmless` give
+ * no warning either. `advice` replaces the suggestion.
+ */
 export function warnOfUnknown(
   call: string,
   options: object,
@@ -152,7 +169,10 @@ export function warnOfUnknown(
   }
 }
 
-/** For an option of `documents`, `bucket` or `consistentBucket` that belongs to another of them, or is a setting of the cluster. */
+/**
+ * Returns advice for an unknown option of `kv.documents`, `kv.bucket` or `kv.consistentBucket`, if the option belongs
+ * to another of these three, or to `configure`.
+ */
 function adviceAtOpening(name: string, list: readonly string[]): string | undefined {
   if (/^(consisten|strong|lineari)/i.test(name))
     return list.includes("r") ? "; for a consistent bucket, use kv.consistentBucket()" : "; it is consistent anyway";
@@ -174,10 +194,18 @@ function isConsistent(call: string): boolean {
 /** Names of options that a program may mean as a condition. */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context)/i;
 
-/** Calls that are newer than 0.1.0, and so can be strict. The older calls ignored unknown options, and programs may pass one object to all of them. */
+/**
+ * Calls that were added after release 0.1.0, and so can reject every unknown option that looks like a condition. The
+ * older calls ignored unknown options, and existing programs may pass one object to all of them.
+ */
 const LATER_CALLS = ["patch", "batch", "transaction"];
 
-/** @throws ValidationError for a condition that the call cannot honour (SPEC, I382). */
+/**
+ * Rejects conditions that the call does not support, because ignoring one would make the write unconditional (SPEC,
+ * I382). With `isStrict`, that is every unknown option whose name looks like a condition, and otherwise only
+ * `ifVersion`.
+ * @throws ValidationError
+ */
 function refuseConditions(call: string, options: object, list: readonly string[], isStrict: boolean): void {
   for (const name in options) {
     const isCondition = isStrict ? CONDITION.test(name) : name === "ifVersion";
@@ -193,12 +221,20 @@ function refuseConditions(call: string, options: object, list: readonly string[]
 
 const conditionsOfOperations = { get: [], put: ["context", "ifAbsent"], delete: ["context"] };
 
-/** For an operation of an available bucket's `batch`, which is stricter than the call that carries it out. @throws ValidationError */
+/**
+ * Rejects unsupported conditions in one operation of an eventually consistent bucket's `batch`. This check is stricter
+ * than that of the `get`, `put` or `delete` which then executes the operation.
+ * @throws ValidationError
+ */
 export function refuseConditionsOfOperation(operation: { readonly op: "get" | "put" | "delete" }): void {
   refuseConditions(operation.op, operation, conditionsOfOperations[operation.op], true);
 }
 
-/** The calls of a consistent bucket send no quorums, so the node cannot refuse them. @throws ValidationError (SPEC, I352) */
+/**
+ * Rejects `r`, `w` and `sloppy` if a strongly consistent bucket cannot honor them. The client must do this, because it
+ * does not send these options, so the node cannot (SPEC, I352).
+ * @throws ValidationError
+ */
 function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?: unknown }): void {
   const problem =
     sloppy === true
@@ -207,7 +243,11 @@ function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
 }
 
-/** @throws ValidationError, because the call would read or replace another item (SPEC, I436). */
+/**
+ * Rejects an option `sort` in a call on one key. The sort key belongs in the key argument, and if the option were
+ * ignored, the call would read or replace a different item (SPEC, I436).
+ * @throws ValidationError
+ */
 function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
   const isOfKey = list.includes("explain") || call.startsWith("tx.");
   if (!isOfKey || typeof sort !== "string") return;
@@ -216,16 +256,17 @@ function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: r
 }
 
 /**
- * The `expires` that counts beside `ttl`. Programs spread the result of a read into a write for its context, and the expiry of the old value then yields to
- * their `ttl`. The rows of a database have null where there is no expiry.
+ * Returns the option `expires`, or undefined if it should be ignored. Programs spread the result of a read into a
+ * write's options to pass its context. If they also give a `ttl`, that wins over the `expires` of the old value. `null`
+ * counts as not given, because database rows use it for "no expiry".
  */
 export function expiresOf(given: { readonly expires?: number | null | undefined }, ttl: unknown): number | undefined {
   return ttl !== undefined && ("siblings" in given || "questions" in given) ? undefined : (given.expires ?? undefined);
 }
 
 /**
- * For a call that reads its options after it has waited, when the program may have changed their object for its next call. Unlike a spread, it keeps
- * options that are inherited, or are getters of a class.
+ * Copies a call's options. A call that reads them after an `await` needs this, because the program may have changed the
+ * object for its next call. Unlike a spread, it also copies options that are inherited, or are getters of a class.
  */
 export function copyOfOptions<T extends object>(call: keyof typeof names, options: T): T {
   if (options === NO_OPTIONS || typeof options !== "object" || options === null) return options;
@@ -235,23 +276,29 @@ export function copyOfOptions<T extends object>(call: keyof typeof names, option
   return copy;
 }
 
-/** Refuses conditions that the call does not have, warns of other unknown options, and returns the options in our own words. `key`: that of a write. */
+/**
+ * Checks the names of a call's options, and returns the options in normalized form. It rejects conditions that the call
+ * does not support, and warns of other unknown options. `key` is the key of a put or a delete.
+ */
 export function taken<T extends object>(call: keyof typeof names, options: T, key?: Key): T {
   const list = known.get(call) as string[];
   refuseConditions(call, options, list, kindOf(call) !== "bucket" || LATER_CALLS.includes(call));
   if (!isResultOf(key, options)) refuseSort(call, options, list);
   if (isConsistent(call) || call === "transaction") refuseQuorums(options);
   const { expireIn, ttl, expires: given, explain } = options as Record<string, unknown>;
-  // The function is called when the answer has come.
+  // Copy the options, because `explain` is called only when the response has arrived, and the program may change its
+  // object before that.
   if (typeof explain === "function") options = copyOfOptions(call, options);
   const expires = expiresOf(options, ttl);
   if (expires !== given) options = { ...options, expires };
-  // Up to release 0.3, these two calls ignored `ordered`, so they refuse no value of it.
+  // Up to release 0.3, `kv.bucket` and `kv.documents` ignored the option `ordered`. So an invalid value gives only a
+  // warning, and existing programs keep working.
   if ((call === "bucket" || call === "documents") && "ordered" in options && typeof options.ordered !== "boolean") {
     warnOfUnknown(`${call}()`, { ordered: options.ordered }, [], [], ", which is neither true nor false");
     options = { ...copyOfOptions(call, options), ordered: undefined };
   }
-  // The same for these two, up to release 0.4. A program may have meant a resolver.
+  // Likewise, `merge` and `indexes` were ignored up to release 0.4, so a value that is no object gives only a warning.
+  // With `merge`, the program may have meant a resolver.
   for (const name of call === "bucket" ? ["merge", "indexes"] : list.includes("indexes") ? ["indexes"] : []) {
     const value = (options as Record<string, unknown>)[name];
     if (value === undefined || (typeof value === "object" && value !== null)) continue;
@@ -262,14 +309,18 @@ export function taken<T extends object>(call: keyof typeof names, options: T, ke
   checkLaterOptions(options, list);
   warnOfUnknown(`${call}()`, options, list, isResult(options) ? RESULT_FIELDS : undefined);
   if (expireIn === undefined || !list.includes("expireIn")) return options;
-  // Only Deno KV has this name, for milliseconds. Its look-alikes count seconds, so they are not guessed at, and the warning names the unit.
+  // `expireIn` is Deno KV's option, in milliseconds, and is converted to `ttl`. Similar names of other stores count
+  // seconds, so they are not converted. The warning names the unit, in case the program meant seconds.
   const isTaken = typeof expireIn === "number" && expireIn > 0 && expireIn < 1e12 && (ttl ?? expires) === undefined;
   const how = isTaken ? "takes expireIn as milliseconds, like Deno KV" : "ignores this expireIn";
   warnOnce(`${call}() ${how}`, () => "; did you mean ttl, in seconds?");
   return isTaken ? { ...options, expireIn: undefined, ttl: Math.ceil(expireIn / 1000) } : options;
 }
 
-/** How many entries a list gives. A `limit` that is no count is ignored, as earlier releases ignored all. */
+/**
+ * Converts the option `limit` into the maximum number of results. An invalid `limit` gives only a warning, because
+ * earlier releases ignored the option altogether.
+ */
 export function limitOf(limit: unknown): number {
   if (typeof limit === "number" && limit >= 0) return Math.floor(limit);
   if (limit !== undefined) warnOnce("a list ignores this limit", () => "; did you mean a non-negative number?");

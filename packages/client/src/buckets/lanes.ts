@@ -1,4 +1,4 @@
-/** Runs the calls of one batch with limited concurrency, so that the nodes need not refuse any as overload. */
+/** Runs the requests of a bulk call with limited concurrency, so that they do not overload the nodes. */
 
 /** Calls `work` for each item, at most `width` at a time, and returns the results in the order of `items`. `work` must not reject. */
 export async function inLanes<T, R>(items: readonly T[], width: number, work: (item: T) => Promise<R>): Promise<R[]> {

@@ -12,7 +12,7 @@ import type { KeysOptions, ListOptions } from "./options.js";
 export interface Conflict {
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
   readonly siblings: number;
   /** When the second version was written: milliseconds since the epoch. */
@@ -25,9 +25,11 @@ export type AskPage<T> = (
 ) => Promise<readonly [readonly T[], cursor: string | null]>;
 
 /**
- * `timeout` applies to each page. The list ends with an error if a page could not be read: it never silently omits
- * anything. `place` names the list in errors. `cursor` is that of the first page. `given` says how many results the program
- * has got so far, if that can be fewer than the pages had.
+ * Yields the pages of a list, and requests each when the previous one is consumed. `timeout` applies to each page. If a
+ * page cannot be read, the list ends with an error, so it never silently omits anything.
+ *
+ * `place` names the list in errors. `cursor` is where the first page starts. `given` returns how many results the
+ * program has received so far. It is needed for `limit` if the caller skips some items of the pages.
  */
 export async function* pagesOf<T>(
   place: string,
@@ -63,7 +65,8 @@ export async function* keysOf(
   options: KeysOptions,
 ): AsyncGenerator<string, void, undefined> {
   checkOptions(taken("keys", options));
-  // A member closes the connection on a huge message. What is left of such a prefix is still longer than any key.
+  // Truncate an overlong prefix, because a member would close the connection on such a large message. What remains is
+  // still longer than any key, so the result is the same.
   const prefix = options.prefix?.slice(0, sharedLimits.orderedKeyBytesMax + 1) ?? "";
   yield* paged(bucket, options, async (page, each) => {
     const { keys, cursor } = await transport.listKeys(bucket, { prefix, ...page }, each);

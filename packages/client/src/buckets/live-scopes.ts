@@ -1,4 +1,7 @@
-/** What a live query follows: its own bucket or collection, and those of the option `also`. Each has a watch. */
+/**
+ * The *scopes* of a live query: the bucket or collection on which it was started, and those in its option `also`. The
+ * query watches each of them for changes.
+ */
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { shownKey } from "../base/key.js";
@@ -12,11 +15,16 @@ export interface LiveScope {
   readonly transport: Transport;
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
-  /** As in `watchOf`. */
+  /**
+   * Runs before the watch's first request. A strongly consistent bucket uses it to make sure that the bucket exists.
+   */
   readonly prepare?: (signal: AbortSignal) => Promise<unknown>;
 }
 
-/** A `Documents` and a collection have a `bucket`, and a bucket has a `liveScope`. */
+/**
+ * What a program may pass in `also`. A bucket has the method `liveScope`. A `Documents` object or a collection leads to
+ * its bucket through the field `bucket`.
+ */
 interface Handle {
   readonly bucket?: Handle;
   readonly key?: string;
@@ -24,13 +32,16 @@ interface Handle {
 }
 
 /**
- * A watch reports a write once, perhaps before a quorum has it, and the read that follows can miss it. So one more read comes when
- * the changes have paused for this long.
+ * After a change, a live query reads once more when there has been no further change for this long. A watch reports a
+ * write only once, perhaps before a quorum has it, so the read that follows directly can miss it.
  */
 const CONFIRM_MS = 1_000;
 const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";
 
-/** @throws ValidationError */
+/**
+ * Returns the query's own scope, followed by one for each bucket or collection in `also`.
+ * @throws ValidationError if `also` is not a list of those, or if a key or prefix is invalid.
+ */
 export function scopesOf(own: LiveScope, also: unknown = []): LiveScope[] {
   if (!Array.isArray(also)) throw new ValidationError("bad-parameter", NOT_A_LIST);
   const scopes = [own, ...(also as Handle[]).map((each) => scopeOf(each))];
@@ -52,10 +63,17 @@ export function placeOf({ bucket, key }: Read | LiveScope): string {
   return key === undefined ? bucket : shownKey(bucket, key);
 }
 
-/** By the signal of a client's end: the pairs of buckets that it has warned of. */
+/**
+ * For each client, the pairs of buckets (the query's own, and the one that it read) for which `warnIfUnfollowed` has
+ * already warned. A client is identified by its `closed` signal.
+ */
 const warned = new WeakMap<AbortSignal, Set<string>>();
 
-/** A list of a whole bucket passes if any part of that is followed: the program may know that only this part can match. */
+/**
+ * Warns if a live query's function makes a read that none of its scopes covers, so that its result can become stale. A
+ * list of a whole bucket counts as covered if any part of that bucket is watched, because the program may know that
+ * only this part matters.
+ */
 export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void {
   const covers = ({ bucket, key, prefix = "" }: LiveScope): boolean => {
     if (bucket !== read.bucket || read.key === undefined) return bucket === read.bucket;
@@ -63,7 +81,7 @@ export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void
       ? read.key.startsWith(prefix)
       : key === read.key && (read.sort ?? prefix).startsWith(prefix);
   };
-  // An invalid key gets its error from the read.
+  // Do not warn of an invalid key. The read itself will fail with a better error.
   if (typeof (read.key ?? "") !== "string" || typeof (read.sort ?? "") !== "string" || scopes.some(covers)) return;
   const own = scopes[0] as LiveScope;
   const pairs = warned.get(own.transport.closed) ?? new Set<string>();
@@ -78,11 +96,11 @@ export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void
 }
 
 export class ScopeWatch {
-  /** Set while a request waits. It never rejects. */
+  /** The watch's pending request, if there is one. This promise never rejects. */
   asking: Promise<void> | undefined;
-  /** Whether the query must read again because of this watch. The query resets it. */
+  /** Whether this watch has seen a reason for the live query to read again. The query resets it. */
   hasNews = false;
-  /** That of the last request, until the query has taken it. */
+  /** The error of the watch's last request, if it failed. The live query clears it when it handles the error. */
   failure: { readonly error: unknown } | undefined;
   #cursor = "";
   #isUnconfirmed = false;

@@ -1,4 +1,7 @@
-/** Runs a program's read again after each change in the scopes that it follows, and tells the program while the cluster cannot be reached. */
+/**
+ * Implements live queries. A live query runs the program's read function again after each change in the buckets that it
+ * watches, and reports errors while the cluster is unreachable.
+ */
 import { ValidationError, type KvorumError } from "../errors.js";
 import { isOutlasted, retryPauseMs } from "../base/retryable.js";
 import { onAbort, pause } from "../waits/aborts.js";
@@ -16,16 +19,21 @@ export interface LiveSource {
 }
 
 export interface LiveOptions extends Omit<WatchOptions, "cursor"> {
-  /** Further buckets or collections that the function reads. Any change in them runs it again too. */
+  /**
+   * Further buckets or collections that the query's function reads. Any change in them also runs the function again.
+   */
   readonly also?: readonly LiveSource[] | undefined;
 }
 
-/** The newest result of a read. While a temporary `error` lasts, `value` is the last good result, if there was one. */
+/** The latest result of a live query. During a temporary `error`, `value` is the last good result, if there was one. */
 export type Live<R> =
   | { readonly value: R; readonly error: undefined }
   | { readonly value: R | undefined; readonly error: KvorumError };
 
-/** `own` gets its `key` and `prefix` from the options. */
+/**
+ * Runs a live query. `own` is the bucket on which it was started, and the options `key` and `prefix` narrow what is
+ * watched there.
+ */
 export async function* liveOf<R>(
   own: LiveScope,
   read: () => R | Promise<R>,
@@ -42,7 +50,7 @@ export async function* liveOf<R>(
     throw errorAt(own.bucket, error);
   }
   if (signal?.aborted === true) return;
-  // When the program leaves its loop, some watches are still waiting.
+  // This ends the watches that are still pending when the program leaves its loop.
   const end = new AbortController();
   const forget = signal && onAbort(signal, () => end.abort(signal.reason));
   try {
@@ -53,7 +61,10 @@ export async function* liveOf<R>(
   }
 }
 
-/** Changes that arrive during a read, or while the program is busy, cause one further read together. A result that equals the last one is skipped. */
+/**
+ * Yields the result of `read` at the start, and after each change in `scopes`. All changes that arrive during a read,
+ * or while the program is busy, together cause one further read. A result that equals the previous one is skipped.
+ */
 async function* resultsOf<R>(
   scopes: readonly LiveScope[],
   read: () => Promise<R>,
@@ -62,13 +73,16 @@ async function* resultsOf<R>(
   const watches = scopes.map((scope) => new ScopeWatch(scope, signal));
   const isAborted = (): boolean => signal.aborted;
   let value: R | undefined;
-  /** Of the last result that the program got, unless an error came after it. */
+  /**
+   * The fingerprint of the last result that was yielded. It is cleared when an error is yielded, so that the next
+   * result is not skipped.
+   */
   let shown: string | undefined;
   let isStale = true;
   let hasWorked = false;
   let failures = 0;
   while (!isAborted()) {
-    // An error is that of the first scope, unless another watch has failed.
+    // The scope that an error is attributed to: the query's own, unless the watch of another scope has failed.
     let scope = scopes[0] as LiveScope;
     try {
       if (isStale) await Promise.all(watches.flatMap((each) => (each.asking ? [] : each.ask(false))));
@@ -92,14 +106,16 @@ async function* resultsOf<R>(
       if (isAborted()) return;
       const { hasTokenFunction, closed } = scope.transport;
       if (!isOutlasted(error, hasTokenFunction, hasWorked)) throw errorAt(placeOf(scope), error);
-      // The loss of one member is no trouble for the program, unless the next attempt fails too.
+      // Report the error only if the result is already stale. If just a watch has failed, as when one member is lost,
+      // retry once first.
       if (isStale) {
         shown = undefined;
         yield { value, error: errorAt(placeOf(scope), error) as KvorumError };
         // If the loop is aborted or the client is closed meanwhile, the next request rejects.
         await pause(retryPauseMs(error, ++failures), { signal, closed }).catch(() => {});
       }
-      // Only a change can make a value valid again.
+      // Read again, unless the codec has rejected a stored value. Only a change can make that value valid, so wait for
+      // one.
       isStale = error.code !== "bad-value";
       continue;
     }

@@ -8,7 +8,7 @@ import type { Duration } from "./durations.js";
 import type { Written } from "./found.js";
 import { inLanes } from "./lanes.js";
 
-/** The result for one key of a call for many. It has a `sort` if the call named one. */
+/** The outcome for one key of a bulk call such as `getMany`. It has `sort` if the key was given with a sort key. */
 export type Outcome<Result> =
   | ({ readonly key: string; readonly sort?: string; readonly ok: true } & Result)
   | { readonly key: string; readonly sort?: string; readonly ok: false; readonly error: unknown };
@@ -20,16 +20,23 @@ export type GetOutcome<Found> = Outcome<{ readonly found: Found | undefined }>;
 export type PutOutcome = Outcome<Written>;
 
 /**
- * One key to write with `putMany`. An item of an ordered bucket is an `Entry<T> & ItemKey`: the rows of other buckets may have a field `sort` of their own.
+ * One key to write with `putMany`. For an item of an ordered bucket, use `Entry<T> & ItemKey`. This type has no `sort`,
+ * because the rows of other buckets may have an unrelated field of that name.
  */
 export interface Entry<T> {
   readonly key: string;
   readonly value: T;
-  /** As for `put`. */
+  /** The causal context for this entry, as in the options of `put`. */
   readonly context?: string | null | undefined;
-  /** As for `put`. `true` counts for this entry, also if the call's options lack it. */
+  /**
+   * Writes this entry only if its key has no value, as in the options of `put`. `true` applies even if the call's
+   * options lack it.
+   */
   readonly ifAbsent?: boolean | undefined;
-  /** As for `put`. They replace those of the call. */
+  /**
+   * The entry's time to live, as in the options of `put`. An entry's `ttl` or `expires` replaces both of these options
+   * of the call.
+   */
   readonly ttl?: Duration | undefined;
   readonly expires?: number | undefined;
 }
@@ -40,13 +47,16 @@ export type BatchOperation<T> =
   | ({ readonly op: "put" } & Entry<T> & ItemKey)
   | ({ readonly op: "delete"; readonly context?: string | undefined } & ItemKey);
 
-/** The results of a `batch`: for each operation, the one of `Results` that its `op` names. */
+/** The outcomes of a `batch`, as a tuple. The type of each is the one that `Results` gives for the operation's `op`. */
 export type BatchOutcomes<
   Operations extends readonly { readonly op: keyof Results }[],
   Results extends Record<"get" | "put" | "delete", unknown>,
 > = { -readonly [At in keyof Operations]: Outcome<Results[Operations[At]["op"]]> };
 
-/** Runs `work` for each key, so many at a time that the nodes need not refuse any. */
+/**
+ * Runs `work` for each key, and returns the outcomes in the order of `keys`. The concurrency is limited, so that the
+ * nodes are not overloaded.
+ */
 export function forEachKey<K extends Key, R extends object>(
   keys: readonly K[],
   work: (key: K) => Promise<R>,
@@ -62,7 +72,9 @@ export function forEachKey<K extends Key, R extends object>(
   });
 }
 
-/** The same, but the work for one key begins when that for its earlier mention has ended. */
+/**
+ * Like `forEachKey`, but if a key occurs several times, its `work` runs one after the other, in the order of `keys`.
+ */
 export function forEachInOrder<K extends Key, R extends object>(
   keys: readonly K[],
   work: (key: K) => Promise<R>,
@@ -77,12 +89,15 @@ export function forEachInOrder<K extends Key, R extends object>(
   });
 }
 
-/** Whether an entry has a field `sort` that cannot be a sort key. */
+/** Whether an entry has a field `sort` that is not a string, and so cannot be a sort key. */
 export function hasForeignSort({ sort }: ItemKey): boolean {
   return sort !== undefined && typeof sort !== "string";
 }
 
-/** The options of one write of many: those of the entry replace those of the call. An entry's expiry replaces both kinds of expiry. */
+/**
+ * Returns the options for one entry of a bulk call: the entry's own fields override the call's options. If the entry
+ * has `ttl` or `expires`, both of the call's are dropped.
+ */
 export function optionsOfEntry<O extends object, E extends ItemKey>(
   options: O,
   entry: E & { readonly op?: string; readonly value?: unknown; readonly ttl?: unknown; readonly expires?: unknown },
@@ -93,8 +108,10 @@ export function optionsOfEntry<O extends object, E extends ItemKey>(
 }
 
 /**
- * Returns a function that gives each entry of a `putMany` the call's options with an idempotency key of its own: a node refuses one key for two writes
- * (SPEC, I437). The key does not depend on the other keys of the list, so a program may repeat only those that failed.
+ * Returns a function that gives the options for each entry of a `putMany`. If the call has an idempotency key, each
+ * entry gets its own, derived from that one, because a node rejects the same idempotency key for two different writes
+ * (SPEC, I437). An entry's idempotency key does not depend on the other keys in the list, so a program may retry only
+ * the entries that failed.
  */
 export function keyedByEntry<O extends { readonly idempotencyKey?: string | undefined }>(
   bucket: string,

@@ -60,7 +60,10 @@ const checks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["ifVersion", isText],
 ]);
 
-/** Options that a release did not have. Its programs may pass anything under these names to the calls that still do not have them. */
+/**
+ * Checks for options that were added after the first release. They apply only to the calls that support the option,
+ * because an older program may pass anything under the same name to other calls.
+ */
 const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["expires", (value) => expiresProblem(value as number)],
   ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
@@ -81,12 +84,16 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ],
 ]);
 
-/** `own`: the options that the call has. @throws ValidationError that names the wrong option. */
+/**
+ * Validates the options in `laterChecks`, but only those that are in `own`, the options that this call supports.
+ * @throws ValidationError that names the wrong option.
+ */
 export function checkLaterOptions(options: object, own: readonly string[]): void {
   for (const name in options) {
     const check = laterChecks.get(name);
     if (check === undefined || !own.includes(name)) continue;
-    // The bounds of a find may have any type that an index has (find.ts).
+    // Only a find has the option `equal`. Its `start` and `end` may be any value that an index can hold, and find.ts
+    // checks them.
     if (check === isText && own.includes("equal")) continue;
     const value = (options as Record<string, unknown>)[name];
     const problem = value === undefined ? undefined : check(value, name);
@@ -94,7 +101,10 @@ export function checkLaterOptions(options: object, own: readonly string[]): void
   }
 }
 
-/** Options that are undefined count as not given. @throws ValidationError that names the wrong option. */
+/**
+ * Validates the values of the options in `checks`. An option that is undefined counts as not given.
+ * @throws ValidationError that names the wrong option.
+ */
 export function checkOptions(options: object): void {
   for (const name of Object.keys(options)) {
     const value = (options as Record<string, unknown>)[name];

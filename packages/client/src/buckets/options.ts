@@ -9,33 +9,41 @@ import type { Duration } from "./durations.js";
 
 /** Options of every call. */
 export interface CallOptions {
-  /** Aborting ends the wait, not the work: an aborted write may still take effect. The call rejects with the signal's reason. */
+  /**
+   * Aborts the call, which then rejects with the signal's reason. It does not undo anything: an aborted write may still
+   * take effect.
+   */
   readonly signal?: AbortSignal | undefined;
   /** Milliseconds for the whole call including its retries (default 5,000). */
   readonly timeout?: Duration | undefined;
 }
 
-/** Options of calls that can return the path of their request. */
+/** Options of calls that can return a trace of their request. */
 export interface ExplainOptions {
   /**
-   * With `true`, the result has a `trace`: the coordinator, which replicas were asked, when each answered and what,
-   * which replies counted, which fallbacks were used, and what was repaired. Errors of the cluster have it too. A
-   * function gets the trace also if there is no value.
+   * With `true`, the result has a `trace`. It shows the coordinator, which replicas were asked, when and how each
+   * responded, which responses counted, which fallbacks were used, and what was repaired. Errors from the cluster have
+   * a trace too.
+   *
+   * If you pass a function, it is called with the trace, even if the key has no value.
    */
   readonly explain?: boolean | ((trace: Trace) => void) | undefined;
 }
 
 export interface ReadOptions extends CallOptions, ExplainOptions {
-  /** How many replicas must answer the read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration in the cluster. */
+  /**
+   * How many replicas must respond to the read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration
+   * in the cluster.
+   */
   readonly r?: QuorumArg | undefined;
   /**
-   * `false`: only the key's primary replicas count. `true` (default): fallbacks may answer for unreachable primaries; then even R + W >
-   * N does not guarantee that a read sees the latest write.
+   * With `false`, only the key's primary replicas count. With `true` (the default), fallbacks may respond in place of
+   * unreachable primaries. Then even R + W > N does not guarantee that a read sees the latest write.
    */
   readonly sloppy?: boolean | undefined;
   /**
-   * After this many milliseconds without an answer, the client sends the same read to a second member. This shortens the slowest reads
-   * and costs some load.
+   * After this many milliseconds without a response, the client also sends the read to a second node (a hedged read).
+   * This shortens the slowest reads, and adds some load.
    */
   readonly hedge?: Duration | undefined;
 }
@@ -54,8 +62,9 @@ export interface WriteOptions extends CallOptions, ExplainOptions {
    */
   readonly context?: string | undefined;
   /**
-   * Identifies the write: if the same key is sent again within ten minutes, also by another process or over HTTP, it counts as the same write. Only
-   * needed for your own retries; the client's retries use a key of their own.
+   * Identifies the write. If the same idempotency key is sent again within ten minutes, even by another process or over
+   * HTTP, the write is applied only once. You need this only for your own retries, because the client generates a key
+   * for its automatic ones.
    */
   readonly idempotencyKey?: string | undefined;
 }
@@ -85,7 +94,10 @@ export interface ResolveOptions<T> extends ReadOptions {
 
 /** Options of `update`. The timeout covers reading, changing and writing together. */
 export interface UpdateOptions<T> extends ReadOptions {
-  /** `true`: if the key has no value, the call rejects with the code `not-found` instead of creating it, also with `initial`. */
+  /**
+   * With `true`, the call rejects with the code `not-found` if the key has no value, instead of creating it. This holds
+   * even with the option `initial`.
+   */
   readonly ifExists?: boolean | undefined;
   /** How many replicas must store the new value durably. */
   readonly w?: QuorumArg | undefined;
@@ -95,10 +107,16 @@ export interface UpdateOptions<T> extends ReadOptions {
   readonly resolve?: Resolver<T> | undefined;
 }
 
-/** Options of `patch`. Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
+/**
+ * Options of `patch`. The value keeps its expiry, unless `ttl` or `expires` is given here, or the bucket was opened
+ * with a `ttl`.
+ */
 export interface PatchOptions
   extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
-  /** `true`: it is a JSON Merge Patch, also if it has a field called `increment`, `add`, `remove` or `set`, or is no object. Set it for patches that your users make. */
+  /**
+   * With `true`, the patch is always treated as a JSON Merge Patch, even if it has a field called `increment`, `add`,
+   * `remove` or `set`, or is not an object. Set this for patches that come from your users.
+   */
   readonly mergePatch?: boolean | undefined;
 }
 
@@ -110,22 +128,27 @@ export interface ListOptions extends CallOptions {
 export interface KeysOptions extends ListOptions {
   /** List only keys that begin with this text. */
   readonly prefix?: string | undefined;
-  /** Keys of one page (default 1,000). The client requests the next page when the program has consumed this one. */
+  /**
+   * The number of keys in one page (default 1,000). The client requests the next page when the program has consumed the
+   * current one.
+   */
   readonly pageSize?: number | undefined;
 }
 
 export interface CursorOptions {
   /**
-   * Continues behind the result that had this `cursor`, also if that was deleted since. The list must have the same bucket, key,
-   * `prefix` and direction; otherwise it fails with a ValidationError. `null` and `""` mean the first page.
+   * Continues the list after the result that had this `cursor`, even if that result has been deleted since. The list
+   * must have the same bucket, key, `prefix` and direction, or it fails with a ValidationError. `null` and `""` mean
+   * the first page.
    */
   readonly cursor?: string | null | undefined;
 }
 
 export interface UnreadableOptions {
   /**
-   * Called for each item on which the codec, the schema or the resolver fails. The list waits for a promise that it returns. Without
-   * this option, the list gives all other items, and then throws an error that has those items in `unreadable`.
+   * Called for each item on which the codec, the schema or the resolver fails. If it returns a promise, the list waits
+   * for it. Without this option, the list yields all other items, and then throws an error that has the skipped items
+   * in `unreadable`.
    */
   readonly onUnreadable?: ((item: Unreadable) => unknown) | undefined;
 }
@@ -136,17 +159,20 @@ export interface EntriesOptions<T>
 /** Sort keys are compared by their UTF-8 bytes. An item is listed if it meets all of `prefix`, `start` and `end`. */
 export interface RangeOptions<T>
   extends CallOptions, CursorOptions, UnreadableOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
-  /** Only sort keys that begin with this text. */
+  /** List only the items whose sort key begins with this text. */
   readonly prefix?: string | undefined;
-  /** The least sort key, which is included. */
+  /** The inclusive lower bound of the sort keys. */
   readonly start?: string | undefined;
-  /** All sort keys are less than this one. */
+  /** The exclusive upper bound of the sort keys. */
   readonly end?: string | undefined;
   /** `true`: the greatest sort key comes first. `start` and `end` keep their meaning. */
   readonly reverse?: boolean | undefined;
   /** The list ends after this many items. */
   readonly limit?: number | undefined;
-  /** Items of one page (default 1,000). The client requests the next page when the program has consumed this one. */
+  /**
+   * The number of items in one page (default 1,000). The client requests the next page when the program has consumed
+   * the current one.
+   */
   readonly pageSize?: number | undefined;
 }
 
@@ -157,34 +183,44 @@ export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<
 export interface BucketDefaults {
   /** Milliseconds for each call including its retries (default 5,000). */
   readonly timeout?: Duration | undefined;
-  /** How many replicas must answer a read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration in the cluster. */
+  /**
+   * How many replicas must respond to a read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration
+   * in the cluster.
+   */
   readonly r?: QuorumArg | undefined;
   /** How many replicas must store a write durably. Default: the bucket's configuration in the cluster. */
   readonly w?: QuorumArg | undefined;
   /** `false`: only a key's primary replicas count for a quorum. `true` (default): fallbacks may replace unreachable primaries. */
   readonly sloppy?: boolean | undefined;
   /**
-   * After this many milliseconds without an answer, the client sends the same read to a second member. This shortens the slowest reads
-   * and costs some load.
+   * After this many milliseconds without a response, the client also sends a read to a second node (a hedged read).
+   * This shortens the slowest reads, and adds some load.
    */
   readonly hedge?: Duration | undefined;
   /**
-   * Seconds until a value expires that this object puts or patches, or that its `update` creates; 0: never. Default: the bucket's configuration in the cluster, which
-   * `configure` sets for all programs.
+   * The time to live, in seconds, of the values that are put or patched through this bucket object, or that its
+   * `update` creates. With 0 they never expire. Default: the bucket's configuration in the cluster, which `configure`
+   * sets for all programs.
    */
   readonly ttl?: Duration | undefined;
-  /** `true`: the first call makes the bucket ordered, if it is empty and the token may configure it. */
+  /**
+   * With `true`, the first call makes the bucket ordered, if it is empty and the token has the `configure` permission.
+   */
   readonly ordered?: boolean | undefined;
 }
 
 /**
- * What the program needs of its bucket. The first call adds the rules and indexes that the bucket lacks, and changes or removes none.
- * Only that needs a majority of the members and the `configure` permission. `Index`: the names of the indexes.
+ * The merge rules and indexes that the program needs. The first call adds those that the bucket lacks, and never
+ * changes or removes any. A majority of the nodes and the `configure` permission are needed only if something is
+ * missing. `Index` is the type of the index names.
  */
 export interface BucketModel<Index extends string = string> {
   /** Merge rules by path, such as `{ "/stock": "sum" }`. If the bucket has another rule for a path, that one applies, and the client warns. */
   readonly merge?: MergeRules | undefined;
-  /** Indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has other paths under a name, `find` fails. */
+  /**
+   * Secondary indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has an index of that name with
+   * different paths, `find` fails.
+   */
   readonly indexes?: { readonly [Name in Index]: IndexSetting } | undefined;
 }
 
@@ -210,8 +246,8 @@ export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions
 export interface ClientDefaults {
   /** Timeout in milliseconds of calls that set none (default 5,000; over a URL, more on a slow connection). */
   readonly timeout?: Duration | undefined;
-  /** `hedge` of buckets that set none. */
+  /** The default for the option `hedge` of this client's buckets. */
   readonly hedge?: Duration | undefined;
-  /** Resolver of buckets that have none. It must work for values of any type. */
+  /** The resolver for buckets that have none of their own. It must work for values of any type. */
   readonly resolve?: AnyResolver | undefined;
 }

@@ -1,4 +1,7 @@
-/** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
+/**
+ * Implements `Bucket.patch`. The patch is sent to an owner of the key, which reads the key, merges its siblings,
+ * applies the patch and writes the result, as it does for an HTTP `PATCH`.
+ */
 import { lastExpiry } from "@kvorum/core/checks";
 import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor, replacesWhole } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
@@ -22,11 +25,14 @@ import { rememberSource } from "./sources.js";
 import { decoded, encoded } from "./values.js";
 import type { Versions } from "./versions.js";
 
-/** Changes by JSON Pointer. In an available bucket, `increment` needs the rule `sum` at its path, and `add` and `remove` the rule `set`. */
+/**
+ * The operations of a patch, each by the JSON Pointer of its field. In an eventually consistent bucket, `increment`
+ * needs the merge rule `sum` for its path, and `add` and `remove` need the rule `set`.
+ */
 export interface Operations {
-  /** Assigns values, also `null`, before the other operations. */
+  /** Assigns values, including `null`. This happens before the other operations. */
   readonly set?: Readonly<Record<`/${string}`, unknown>>;
-  /** A missing number counts as 0. */
+  /** Adds to numbers. A missing number counts as 0. */
   readonly increment?: Readonly<Record<string, number | bigint>>;
   readonly add?: Readonly<Record<string, readonly unknown[]>>;
   readonly remove?: Readonly<Record<string, readonly unknown[]>>;
@@ -79,14 +85,16 @@ export async function patched<T>(
         if (!(error instanceof ConditionFailedError)) throw error;
       });
     };
-    // The owner refuses siblings that do not merge, and with `ifExists` a missing key.
+    // Skip the validation if the owner will reject the patch anyway: because the siblings do not merge, or because the
+    // key is missing and `ifExists` is set.
     if (merge === undefined ? !ifExists : old !== undefined)
       bytes = await preparePatch(versions, key, { patch: body, old, idempotencyKey, storeStart }, deadline);
     each.timeout = deadline.left("codec");
   }
   const writing = { ...writingOf(each, versions.options, type), patch: { r }, ifVersion: ifExists ? "*" : undefined };
   const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
-    // The node only names the open paths. A read finds the same ones, and throws a ConflictError with all that a program needs to decide.
+    // The node's error only names the paths in conflict. Read and merge the key here, which finds the same conflicts,
+    // and throws a ConflictError with everything that the program needs to resolve them.
     if (error instanceof KvorumError && error.code === "siblings" && error.effect === "none") {
       const reading = readingOf({ r, sloppy, signal, timeout: deadline.left("write") }, versions.options);
       const read = await transport.get(name, key, { ...reading, isNextStep: true });
@@ -108,7 +116,10 @@ export async function patched<T>(
   return foundValue({ value, context, siblings: written.siblings }, written.expires, written.trace);
 }
 
-/** The patch as it is sent, with its media type. @throws ValidationError if the bucket's codec does not write JSON. */
+/**
+ * Encodes a patch for sending, and determines its media type.
+ * @throws ValidationError if the bucket's codec does not write JSON.
+ */
 export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = false): PatchBody {
   const codecOfPatch = withOwnBytes(jsonCodec(true, true));
   if (codecOfPatch.writes?.(ownTypeOf(codec)) !== true && codec.writes?.(JSON_TYPE) !== true) {
@@ -120,7 +131,10 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
   return { bytes, type: patchTypeFor(text), isSuspect: replacesWhole(text), isExplicit: false };
 }
 
-/** Decodes the new value. The patch was applied, so no program may take an error for a reason to send it again. */
+/**
+ * Runs `decode` on the value that a patch has produced. If that fails, the error gets the `effect` "unknown" instead of
+ * "none": the patch has been applied, so the program must not think that it can safely send it again.
+ */
 export async function afterPatch<T>(decode: () => T | Promise<T>): Promise<T> {
   try {
     return await decode();

@@ -1,4 +1,8 @@
-/** Finds the stored value that a put through a schema has edited, by its context or version (SPEC, I631). */
+/**
+ * Finds the *source* of a put through a schema: the stored value that the program has read and edited (SPEC, I631).
+ * With the source, the put can keep the parts that the schema hides or that the program has not changed. Sources are
+ * cached by the context or version of their read.
+ */
 import { compareAge, mergeVersions, peekContext, printJson, RulesAt } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import type { Codec } from "../codecs/codec.js";
@@ -18,12 +22,19 @@ import type { ReadResult } from "../results/read-result.js";
 import type { Deadline } from "../waits/deadline.js";
 import { encodedEdit, refuseValue, type Place } from "./values.js";
 
-/** A source also holds the decoded value and a copy of it. */
+/**
+ * Caches a source under `name`. Its memory use is estimated as four times the stored `bytes`, because a source also
+ * holds the decoded value and a copy of that.
+ */
 function remember(name: string, source: () => Source, bytes: number): void {
   ofReads.remember(name, "source", source, 4 * bytes);
 }
 
-/** `name`: a context, or a version, a space and its {@link EarlierRead.key}. Only codecs with a schema pay for this. */
+/**
+ * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them.
+ * It does nothing unless the codec has a schema. `name` is the read's context. For a register it is the version, a
+ * space, and the {@link EarlierRead.key}.
+ */
 export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
   if (schemaOf(codec) === undefined) return;
   const earlier = earlierThan(value, recall(name, "source")?.());
@@ -31,7 +42,10 @@ export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Arr
   remember(name, () => source, bytes.length * (1 + (earlier?.length ?? 0)));
 }
 
-/** The same for a read whose siblings the program or its resolver gets. */
+/**
+ * Like `rememberSource`, for a read whose siblings are given to the program or its resolver. `chosen` is the stored
+ * form of the resolver's result, if it is known, and `value` is the decoded result.
+ */
 export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
   if (schemaOf(codec) === undefined) return;
   const copy = read.copy();
@@ -39,7 +53,11 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
   remember(read.contextText, () => sourceOf(copy, bytes, value), read.body.length);
 }
 
-/** `chosen`: the bytes that a resolver has picked or merged. Without them, what the program cannot see is merged by the bucket's rules. */
+/**
+ * Builds the source for a read: the stored value against which a put is encoded. With several siblings, that is
+ * `chosen`, the bytes that a resolver has picked or merged. Without `chosen`, it is their merge by the bucket's rules,
+ * so that the fields which the schema hides from the program are merged too.
+ */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };
   const siblings = versions.toSorted((a, b) => compareAge(b, a)).map((each) => each.value);
@@ -49,17 +67,21 @@ export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array,
 }
 
 export interface EarlierRead {
-  /** Its context or version. */
+  /** The context of the read, or its version if the key is a register. */
   readonly context: string;
-  /** As `clusterKeyOf` names it. */
+  /** The key's name across all clients of the process, from `clusterKeyOf`. */
   readonly key: string;
-  /** Reads the key now. */
+  /** Reads the key's current state, from `r` replicas if that is given. */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
-  /** The value that the program is shown for such a read. */
+  /** Returns the bytes of the value that the program would get for `read`, such as a document's merged value. */
   readonly shown?: (read: ReadResult) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
 }
 
-/** Encodes the value of a put. If this process does not remember the read, as when a form comes back to another server, the current value stands in. */
+/**
+ * Encodes the value of a put that is based on an `earlier` read. With a schema, the value is encoded as an edit of what
+ * that read returned. This process may not remember the read, for example if a web form is submitted to a different
+ * server. The key is then read again, and its current value is used instead.
+ */
 export function encodedAfter<T>(
   place: Place<T>,
   value: T,
@@ -81,7 +103,8 @@ export function encodedAfter<T>(
     refuseValue(error);
   }
   const kept = recentRead(context)?.read;
-  // After a write of a document, what is kept may include versions that its context does not cover.
+  // Use the cached state only if the context covers all its versions. After a write of a document, the cache may also
+  // hold concurrent versions that the context does not cover.
   return (kept && hasSeen(context, kept) ? Promise.resolve(kept) : readIfAllowed(earlier.read)).then(async (read) => {
     if (read === undefined) return encode(value, undefined);
     const isLater = read.version === undefined && !hasSeen(context, read);
@@ -92,13 +115,17 @@ export function encodedAfter<T>(
       const part = await deadline.within("codec", Promise.resolve(run(tried(() => schema.partOf(bytes)))));
       if (part !== undefined && hidesSum(part, rules)) throw new ConditionFailedError(HIDDEN_SUM);
     }
-    // A retry under an idempotency key must send the same bytes. Other keys' contexts, which the cluster refuses, must not find them.
+    // Cache the source, because a retry with the same idempotency key must send the same bytes. The cache entry's name
+    // includes the key, so that a put which wrongly uses this context for another key does not find it.
     remember(ownName, () => source, read.body.length);
     return encode(value, source);
   });
 }
 
-/** A write must not need more members or rights for this read than for itself. Undefined if the token may only write. */
+/**
+ * Reads the key before a put, without needing more replicas or permissions than the put does. If the read misses its
+ * quorum, it is repeated with R = 1. If the token may only write, the result is undefined.
+ */
 function readIfAllowed(read: EarlierRead["read"]): Promise<ReadResult | undefined> {
   return read().catch((error: unknown) => {
     if (error instanceof QuorumNotMetError) return read(1);
@@ -109,14 +136,18 @@ function readIfAllowed(read: EarlierRead["read"]): Promise<ReadResult | undefine
 
 function hasSeen(context: string, { versions }: ReadResult): boolean {
   const seen = peekContext(MERGING.text, contextBytes(context));
-  // The cluster refuses a context that is not valid.
+  // An invalid context counts as covering everything, because the cluster will reject the write anyway.
   return seen === undefined || versions.every(({ dot }) => seen.vector.covers(dot));
 }
 
 const HIDDEN_SUM =
   "the key was written after that read, and has a sum that the schema hides or converts: read it again, or use update";
 
-/** The current number of such a sum would count the increments since the read a second time. */
+/**
+ * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put would take such a
+ * counter from its source. If the source is newer than the program's read, the increments in between would then be
+ * counted twice.
+ */
 function hidesSum(part: Part, rules: RulesAt): boolean {
   const { stored, shown } = part;
   if (!rules.maySum || stored === undefined) return false;

@@ -1,4 +1,7 @@
-/** The calls of a bucket that read a key and write it again. They wait in the queue of `updating/`, but their write has no condition. */
+/**
+ * Implements `update` and `touch` of eventually consistent buckets, which read a key and write it again. They use the
+ * per-key queue of `updating/`, like the updates of registers and documents, but their write is unconditional.
+ */
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../results/context-text.js";
@@ -21,8 +24,8 @@ import { decoded, encoded, encodedEdit, isThenable } from "./values.js";
 import { Versions, type Current } from "./versions.js";
 
 /**
- * For the whole process, not for each client: a {@link Counter} counts under the name of the process, so two clients must
- * not update the same key at once.
+ * The per-key queues of updates. All clients of the process share them, because a {@link Counter} has one entry for
+ * each process, and two concurrent updates of that entry would lose an increment.
  */
 const lines = new UpdateLines();
 const NO_BYTES = new Uint8Array(0);
@@ -36,10 +39,13 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   readonly sharing: readonly unknown[];
   readonly runsOnce = true;
   readonly needsOutput: boolean = true;
-  /** Set if this call has read a value, and does not go on from that of the update before it. */
+  /**
+   * The resolved value, if this update has done the read itself. It is undefined if the key had no value, or if the
+   * update continues from the result of the previous update in the queue.
+   */
   protected current: Current<T> | undefined;
   #source: Source | undefined;
-  /** Of the value that the change was given. */
+  /** The expiry of the value that was passed to this update's `change` function. */
   #expires: number | undefined;
 
   constructor(
@@ -54,7 +60,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       explain = false,
       ifExists = false,
     } = asked;
-    // A traced update shows its own requests, so it shares none.
+    // Updates share their read and write only if these elements are equal. An update with `explain` must trace its own
+    // requests, so it lists itself, and shares with no other.
     this.sharing = [this.transport, r, w, sloppy, ifExists, explain && this];
   }
 
@@ -67,7 +74,10 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     return lines.update(update, clusterKeyOf(this, key));
   }
 
-  /** The write can have no condition, so this reads again: the key may have been deleted while the change was waiting. */
+  /**
+   * Implements `ifExists` for an asynchronous `change`: awaits the new value, and then reads the key again, because it
+   * may have been deleted meanwhile. The write itself cannot check that, because it is unconditional.
+   */
   async #ifStillThere(key: Key, changed: PromiseLike<T>, deadline: Deadline): Promise<T> {
     const value = await changed;
     const { signal, r, sloppy } = this.asked;
@@ -82,7 +92,7 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     const read = await versions.read(key, { signal, r, sloppy, hedge, timeout: deadline.left("turn") });
     const resolve = this.asked.resolve ?? this.options.resolve ?? unresolvable;
     const basis = versions.basisOf(read, resolve);
-    // A ConflictError would give the program this context.
+    // Cache the read, because a ConflictError would give its context to the program, which may then write with it.
     if (read.siblings.length > 1) versions.remember(basis);
     let current: Current<T> | undefined;
     try {
@@ -100,13 +110,19 @@ export class BucketUpdate<T> implements Target<T>, Requests {
         version,
         expires: current.found.expires,
       },
-      // Another update may have another resolver. And the first write of a key goes alone: there is no context for earlier updates to return.
+      // The first update of the write must be the one that has read, because another may have a different resolver.
+      // Further updates may join, unless the key was never written: then the read has no context that the earlier
+      // updates could return.
       admits: ({ requests }, isFirst) => (isFirst ? requests === this : version !== ""),
       write: (held, options, within) => this.write(key, basis, held, options, within),
     };
   }
 
-  /** Resolves the versions without the schema. If that rejects the result too, the update becomes a repair. */
+  /**
+   * Called if decoding or resolving the read has failed with `refusal`. If the schema may be the cause, this resolves
+   * the versions again without it. If the schema rejects that result too, the update's function gets it as it is
+   * stored, and must fix it (updating/repair.ts).
+   */
   protected async unchecked(
     refusal: unknown,
     key: Key,
@@ -118,7 +134,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       const versions = new Versions(this.name, this.transport, { codec }, this.versions.lwwAdvice);
       const current = await versions.resolvedOf(key, read, resolve);
       if (current === undefined || read.siblings.length === 1) return current;
-      // A resolver may have merged into one of its arguments.
+      // Encode the result anew. The stored bytes of a sibling may not match it, because a resolver may have merged into
+      // that sibling's value in place.
       const value = await encoded(codec, current.found.value, read.contextText);
       return { ...current, stored: { value, contentType: codec.contentType } };
     } catch {
@@ -138,7 +155,11 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     return encodedEdit(this, value, version, deadline, this.#source ?? from);
   }
 
-  /** `after`: the context of an earlier write of the round, which did not wait for a slow change. */
+  /**
+   * Writes `held`, the result of one or more queued updates, with the context of the read in `basis`. If a slow
+   * `change` function has split these updates into several writes, `after` is the context of the previous write, and is
+   * used instead.
+   */
   protected async write(
     key: Key,
     basis: Basis,
@@ -154,7 +175,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     const each = { context, timeout: deadline.left("codec"), signal, w, sloppy, explain, ttl, expires };
     const writing = writingOf(each, this.options, held.contentType);
     writing.isNextStep = true;
-    // A change record tells what differs from a read, so it does not fit the context of a write.
+    // A change record describes the difference from the read. So pass the read only if the write has its context, and
+    // not that of an earlier write.
     const done = await this.versions.send(key, held.bytes, writing, after === undefined ? basis : undefined);
     const written = { bytes: held.bytes, contentType: held.contentType, version: contextText(done.context), expires };
     return {
@@ -168,7 +190,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       },
       resultOf: (value, own, trace, { requests }): Resolved<unknown> => {
         const call = requests as BucketUpdate<unknown>;
-        // The write's context would let a later put of this caller replace updates that it has not seen.
+        // Only the last update in the write gets the write's context. The earlier ones get the context of the read.
+        // Otherwise their callers could make a put that replaces the later updates, which they have not seen.
         const seen = own === written ? written.version : read.contextText;
         if (own !== written) {
           call.versions.remember(basis);
@@ -184,7 +207,10 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   }
 }
 
-/** One call of `touch`: an update that shares no request, and writes back what it has read instead of a new value. */
+/**
+ * One call of `touch`. It runs as an update that shares no request with others, and writes back the value that it has
+ * read, with a new expiry.
+ */
 export class BucketTouch<T> extends BucketUpdate<T> {
   override readonly sharing: readonly unknown[] = [this];
   override readonly needsOutput = false;
@@ -203,7 +229,7 @@ export class BucketTouch<T> extends BucketUpdate<T> {
     const { w, sloppy, signal, explain, ttl } = this.asked;
     const done =
       current && (await versions.writeBack(key, basis, current, { signal, w, sloppy, explain, ttl }, within));
-    // No version is left if a delete came between the read and the write.
+    // If a delete came between the read and the write, the key has no version left, and `touch` returns undefined.
     return { written: held, trace: done?.trace, resultOf: () => (done?.siblings ? writtenOf({}, done) : undefined) };
   }
 }

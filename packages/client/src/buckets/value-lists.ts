@@ -1,4 +1,7 @@
-/** The lists that have values: the entries of a bucket, and a range of a key's items. They are the same for both kinds of bucket. */
+/**
+ * Implements the lists that return values: a bucket's `entries`, and the `range` of a collection. Eventually and
+ * strongly consistent buckets share this code.
+ */
 import { boundsProblem, cursorBehind, cursorBehindEntry, sharedLimits, type ListName } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../errors.js";
 import { shownKey, type ItemKey } from "../base/key.js";
@@ -10,15 +13,18 @@ import { pagesOf, type AskPage } from "./lists.js";
 import type { CursorOptions, KeysOptions, RangeOptions, UnreadableOptions } from "./options.js";
 import { UnreadableItems } from "./unreadable.js";
 
-/** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
+/**
+ * What `entries` yields for each key, or in an ordered bucket for each item: its `key` and `sort`, and what `get` would
+ * return.
+ */
 export type Listed<Found> = Found & ItemKey;
 
-/** What `range` gives for each item: its sort key, and what `get` would give. */
+/** What `range` yields for each item: its sort key, and what `get` would return. */
 export type Sorted<Found> = Found & { readonly sort: string };
 
 /** The results of `entries`, `range` or `find`, for a `for await` loop. */
 export type Listing<Result> = AsyncGenerator<Result, void> & {
-  /** Reads the rest of the list into memory. It rejects if the loop would. */
+  /** Reads the rest of the list into memory. It rejects with any error that a `for await` loop would throw. */
   toArray(): Promise<Result[]>;
 };
 
@@ -34,28 +40,46 @@ export function listing<Result>(results: AsyncGenerator<Result, void>): Listing<
 export interface ValueSource<Found extends object> {
   readonly bucket: string;
   readonly transport: Transport;
-  /** The owners of a key depend on its kind. */
+  /**
+   * Whether the bucket is strongly consistent. Routing and cursors need this, because it is part of a key's ID, and so
+   * decides which members own the key.
+   */
   readonly consistent: boolean;
-  /** Sends the request for a page of a range. Gives undefined if the bucket was deleted. */
+  /**
+   * Wraps `send`, the request for one page of a range. It resolves with undefined if the bucket has been deleted. Only
+   * strongly consistent buckets have this method.
+   */
   reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
   /** Applies codec and resolver, as `get` does. */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
 
-/** One list with values. An `Item` is what its pages have for each result. */
+/**
+ * Describes one list with values: how to request its pages, and how to compute its cursors. `Item` is the type of the
+ * entries in its pages.
+ */
 export interface ValueList<Item> {
-  /** Undefined if the node binds the cursors to the list, and checks them. */
+  /**
+   * The parameters that identify the list. Each cursor has a checksum of them, so that it is rejected in another list.
+   * It is undefined for a find, whose cursors the node creates and checks.
+   */
   readonly name: ListName | undefined;
   /** Names the list in errors. */
   readonly place: string;
-  /** The key of a range. Its items and results have only a sort key. */
+  /** For a range, the key of its collection. The items and results of a range have only a sort key. */
   readonly key?: string;
   readonly ask: AskPage<Item>;
-  /** Returns a function that computes the bare cursor behind the item. A result keeps it, so it must not keep the item's bytes. */
+  /**
+   * Returns a function that computes the cursor for continuing after `item`, without the list's checksum. The result
+   * holds on to that function, so the function must not reference the item's bytes.
+   */
   behind(item: Item): () => string;
 }
 
-/** Lists the results behind `options.cursor`, each with its names and its own cursor. */
+/**
+ * Yields the decoded results of a list, starting after `options.cursor`. Each has its key or sort key, and its own
+ * cursor.
+ */
 export async function* resultsOf<
   Found extends object,
   Names,
@@ -68,7 +92,7 @@ export async function* resultsOf<
   let count = 0;
   const unreadable = new UnreadableItems(options);
   const pages = pagesOf(list.place, options, list.ask, startOf(list.name, options.cursor), () => count);
-  // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
+  // Await only where it is necessary, because each promise adds about a tenth to the cost of an item.
   for await (const page of pages) {
     for (const item of page) {
       options.signal?.throwIfAborted();
@@ -98,7 +122,7 @@ export function entriesOf<Found extends object>(
 ): AsyncGenerator<Listed<Found> & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
   const { prefix = "" } = options;
-  // A member closes the connection on a huge message.
+  // Reject an overlong prefix here, because a member would close the connection on such a large message.
   if (prefix.length > sharedLimits.orderedKeyBytesMax)
     throw new ValidationError(
       "bad-parameter",
@@ -128,7 +152,8 @@ export function rangeOf<Found extends object>(
   const { bucket, transport, consistent } = source;
   const { prefix = "", start, end, reverse = false } = options;
   const r = consistent ? undefined : options.r;
-  // Checked here, because the wire would change half a surrogate pair, and has no room for huge texts.
+  // Check the bounds here, because encoding them as UTF-8 would change a lone surrogate, and an overlong text would not
+  // fit into a message.
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   type Item = RangePage["items"][number];
@@ -150,7 +175,11 @@ export function rangeOf<Found extends object>(
   return resultsOf<Found, { readonly sort: string }, Item>(source, list, options);
 }
 
-/** A list or a watch does not name the kind of its keys, as a read does, so the node cannot refuse it (SPEC, I383). */
+/**
+ * Throws if an item of a list or a watch comes from the wrong kind of bucket: only strongly consistent values have a
+ * `version`. Unlike a get, those requests do not say which kind they expect, so the node cannot reject them (SPEC,
+ * I383).
+ */
 export function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
   if (consistent === (version !== undefined)) return;
   if (consistent) throw new KvorumError("kind-fixed", "the bucket is not consistent any more: it was deleted");

@@ -29,7 +29,10 @@ export interface Place<T> {
   readonly options?: BucketModel & BucketDefaults;
 }
 
-/** @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written. */
+/**
+ * Encodes a value for a write. `context` is the context or version of the read that the value comes from, if any.
+ * @throws ValidationError `bad-value` if the codec rejects the value; then nothing was written.
+ */
 export function encoded<T>(
   codec: Codec<T>,
   value: T,
@@ -44,7 +47,10 @@ export function encoded<T>(
   }
 }
 
-/** The same for a value that the program has made from `source`. With a schema, all that it left alone stays as it is stored there. */
+/**
+ * Like `encoded`, for a value that the program has made by editing the stored value `source`. With a schema, every part
+ * that the program has not changed stays as it is stored there.
+ */
 export function encodedEdit<T>(
   place: Place<T>,
   value: T,
@@ -63,8 +69,11 @@ export function encodedEdit<T>(
 }
 
 /**
- * The settings are asked for each time: a backfill may begin right after another program has added its index. A page that ends cannot
- * wait for them. It takes what it has declared, and the rules that came with the read of `context`.
+ * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. The settings are
+ * requested each time and not cached, because a backfill may begin right after another program has added its index.
+ *
+ * A web page that is being unloaded cannot wait for the response. It uses the rules and indexes that it has declared,
+ * or the rules that came with the read of `context`.
  */
 export function pointersOf(
   { name, transport, options }: Place<unknown>,
@@ -88,7 +97,10 @@ export function pointersOf(
   };
 }
 
-/** What `call` throws is the schema's refusal, unless it is the failure of a request. */
+/**
+ * Runs `call`, which uses the schema, and converts what it throws into a ValidationError `bad-value`. The errors of
+ * failed requests pass unchanged.
+ */
 export function refusing<R>(call: () => R | Promise<R>): R | Promise<R> {
   const refuse = (error: unknown): never => {
     if (error instanceof KvorumError && !(error instanceof ValidationError)) throw error;
@@ -102,7 +114,10 @@ export function refusing<R>(call: () => R | Promise<R>): R | Promise<R> {
   }
 }
 
-/** What a read of `stored` will give. @throws ValidationError if the schema refuses it. */
+/**
+ * Decodes bytes that are about to be written, and returns what a later read will get.
+ * @throws ValidationError if the schema rejects them.
+ */
 export function accepted<T>(
   codec: Codec<T>,
   stored: { bytes: Uint8Array; contentType: string },
@@ -121,7 +136,11 @@ export function refuseValue(cause: unknown, advice = ""): never {
   throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}${advice}`, { cause });
 }
 
-/** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */
+/**
+ * Checks that a codec's `encode` has returned bytes, and copies them. A codec in plain JavaScript may return anything.
+ * Without the check, a string would be stored as zeros, undefined would delete the key, and an ArrayBuffer would crash
+ * an embedded node.
+ */
 function copiedBytes(given: unknown): Uint8Array {
   if (isBytes(given)) return copyOf(given);
   if (isByteList(given)) return Uint8Array.from(given);
@@ -129,13 +148,17 @@ function copiedBytes(given: unknown): Uint8Array {
   throw new TypeError(`the codec's encode must return a Uint8Array, such as Buffer.from(…), not ${kind}`);
 }
 
-/** Such as an array of bytes, or an Int8Array. */
+/** Whether `given` is a list of bytes other than a Uint8Array, such as an array of numbers or an Int8Array. */
 function isByteList(given: unknown): given is ArrayLike<number> {
   if (Array.isArray(given)) return given.every((each) => Number.isInteger(each) && each >= -128 && each <= 255);
   return ArrayBuffer.isView(given) && "BYTES_PER_ELEMENT" in given && given.BYTES_PER_ELEMENT === 1;
 }
 
-/** @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec `bytes()`. */
+/**
+ * Decodes one version with the codec.
+ * @throws ValidationError `bad-value` that names the version. To see the stored bytes, read the bucket with the codec
+ * `bytes()`.
+ */
 export function decoded<T>(
   codec: Codec<T>,
   raw: Pick<RawSibling, "value" | "received" | "contentType" | "dot">,
@@ -143,10 +166,11 @@ export function decoded<T>(
 ): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
-    // A transaction's own write has no version yet.
+    // `dot` is empty for a value that is not stored yet, such as a transaction's own write.
     const what = `${raw.dot === "" ? "the value" : `version ${raw.dot}`}, stored as ${contentType}, can't be read`;
     const error = new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
-    // In `kv.bucket`, only a put with a context replaces what others have written, and no read would give one.
+    // Put the read's context on the error. In `kv.bucket`, only a put with a context can replace the unreadable
+    // version, and the program cannot get one from a read that fails.
     throw raw instanceof RawSibling ? Object.assign(error, { context }) : error;
   };
   try {
@@ -181,7 +205,8 @@ export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
   const { siblings } = trouble;
   let value: T;
   try {
-    // A copy, because a resolver may sort its list in place, and the places in `siblings` are those of the stored versions.
+    // Pass a copy of the list, because a resolver may sort it in place, and the indexes of `siblings` must keep
+    // matching those of the stored versions.
     value = resolve([...siblings], historyOf(siblings));
   } catch (error) {
     if (error instanceof Undecided) throw new ConflictError(error.message, trouble, read.unmerged);

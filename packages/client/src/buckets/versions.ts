@@ -1,4 +1,7 @@
-/** The steps of which a bucket's calls consist: versions become a value through codec and resolver, and a value becomes a version. */
+/**
+ * The building blocks of an eventually consistent bucket's calls. They turn a key's versions into one value with the
+ * codec and the resolver, and write a value as a new version.
+ */
 import { isJsonOrText, touchOf, valueStamp } from "@kvorum/core/client";
 import { lastExpiry } from "@kvorum/core/checks";
 import type { Codec } from "../codecs/codec.js";
@@ -28,22 +31,31 @@ import type { BucketOptions, PutOptions, ReadOptions } from "./options.js";
 import { encodedAfter, rememberSiblings, rememberSource, sourceOf } from "./sources.js";
 import { decoded, decodedSiblings, encoded, encodedEdit, resolved } from "./values.js";
 
-/** A read after its resolver. */
+/** The outcome of decoding and resolving a read: the result for the program, and where its value came from. */
 export interface Current<T> {
   readonly found: Resolved<T>;
   /** The versions that the value stems from. */
   readonly sources: readonly RawSibling[];
-  /** The bytes from which the value was probably decoded: those of one version, or of the merge. */
+  /**
+   * The stored form of the value: the bytes of the version that was chosen, or of the merge. They may not match, if a
+   * resolver has modified the value in place. It is undefined if the resolver has built a new value.
+   */
   readonly stored: Stored | undefined;
 }
 
 export class Versions<T> {
   readonly codec: Codec<T>;
-  /** Only if the bucket is read through the merge. */
+  /**
+   * Makes a second save of the same form replace the first, instead of becoming its sibling. It is set only if the
+   * bucket's resolver does a three-way merge, which would otherwise count the first save's changes twice.
+   */
   readonly saves: Saves | undefined;
-  /** Used by all reads without options of their own. */
+  /** The transport's options for all reads that have none of their own, built once. */
   readonly #readingDefault: RawGetOptions;
-  /** Only JSON and text have change records. Other values must not pay for them. */
+  /**
+   * Whether the bucket's values get change records, which only JSON and text do. For other values, the client skips the
+   * work of caching reads.
+   */
   readonly #isRecorded: boolean;
   readonly hasSchema: boolean;
 
@@ -72,17 +84,23 @@ export class Versions<T> {
     return { read, rules: resolve && resolverRules.get(resolve) };
   }
 
-  /** For a read whose context the program gets, and may write with. */
+  /**
+   * Caches a read whose context is given to the program. If the program writes with that context, the client computes
+   * the change record from the cached read.
+   */
   remember(basis: Basis): void {
     if (this.#isRecorded) rememberRead(basis);
   }
 
-  /** For each result with one value that the program gets. */
+  /**
+   * Every result with one value must pass through this on its way to the program. It lets `Saves` count how often the
+   * program takes each context.
+   */
   handOut<R extends { readonly context: string } | undefined>(result: R): R {
     return this.saves === undefined ? result : this.saves.handOut(result);
   }
 
-  /** What `get` gives for a read that a list or a watch has brought. */
+  /** Converts a read that came from a list or a watch into the result that `get` would return. */
   foundOf(
     key: Key,
     read: ReadResult,
@@ -97,14 +115,17 @@ export class Versions<T> {
       : this.handOut(given?.found);
   }
 
-  /** Undefined if the key has no value. Synchronous if the codec decodes synchronously, as nearly all do. */
+  /**
+   * Decodes a read and resolves its siblings into one value. Returns undefined if the key has no value. It is
+   * synchronous if the codec is, as nearly all are.
+   */
   resolvedOf(key: Key, read: ReadResult, resolve: Resolver<T>): Current<T> | Promise<Current<T>> | undefined {
     const { siblings } = read;
     if (siblings.length === 0) return undefined;
     if (resolve === lastWriteWins) {
       this.lwwAdvice.check(this.name);
       const newest = siblings[placeOfNewest(read.versions)] as RawSibling;
-      // A value that lost to a newer one stays lost when that one expires.
+      // If a newer version has expired, the key has no value. An older version that had lost to it must not reappear.
       return (read.expiredStamp ?? 0) > valueStamp(newest.stored) ? undefined : this.#chosen(read, newest);
     }
     return siblings.length === 1 ? this.#chosen(read, siblings[0] as RawSibling) : this.#merged(key, read, resolve);
@@ -118,7 +139,10 @@ export class Versions<T> {
     return foundSiblings(siblings, context, read.trace);
   }
 
-  /** Not `async`, because that would create one more promise for each write. */
+  /**
+   * Encodes a value and writes it. This is not an `async` function, because that would create one more promise for each
+   * write.
+   */
   write(key: Key, value: T, options: PutOptions, deadline: Deadline): Promise<WriteResult> {
     const basis = this.#isRecorded ? recentRead(options.context) : undefined;
     const writing = this.writing(options);
@@ -126,15 +150,17 @@ export class Versions<T> {
     const form = this.saves?.isOfOneForm(options) ? { context: options.context as string, deadline } : undefined;
     if (!(given instanceof Promise)) return this.#save(key, given, writing, basis, form);
     return given.then((bytes) => {
-      // The encoding may have read the key, and found it as the writer had.
+      // Look for the cached read again. Encoding with a schema may have read the key, and found exactly the state that
+      // the context stands for.
       const read = basis ?? (this.#isRecorded ? recentRead(options.context) : undefined);
       return this.#save(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, read, form);
     });
   }
 
   /**
-   * Writes the value of a read again, marked as a touch, which loses to a delete that it has not seen. It keeps the stored bytes, which may hold what the
-   * codec drops, unless the resolver has made another value.
+   * Writes the resolved value of a read again, for `touch` and the option `writeBack`. The write is marked as a touch,
+   * so that it loses to a concurrent delete. It reuses the stored bytes, which may contain fields that the codec drops,
+   * unless the resolver has produced a different value.
    */
   async writeBack(
     key: Key,
@@ -156,7 +182,10 @@ export class Versions<T> {
     return this.send(key, bytes, { ...writing, isNextStep: true, touch: touchOf(basis.read.versions) }, basis);
   }
 
-  /** `basis`: the read whose context `writing` has. Without one, the coordinator makes the change record if it can. */
+  /**
+   * Sends a put of encoded bytes. `basis` is the read whose context is in `writing`, and is used to compute the change
+   * record. Without it, the coordinator computes the record if it can.
+   */
   send(key: Key, value: Uint8Array, writing: RawPutOptions, basis: Basis | undefined): Promise<WriteResult> {
     const { contentType = "" } = writing;
     const changes =

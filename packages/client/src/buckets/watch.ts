@@ -10,21 +10,31 @@ import { errorAt } from "./error-at.js";
 import { refuseOtherKind, type ValueSource } from "./value-lists.js";
 
 export interface WatchOptions {
-  /** Only this key; in an ordered bucket, all its items. */
+  /** Watch only this key. In an ordered bucket, that includes all its items. */
   readonly key?: string | undefined;
-  /** Only keys that begin with it. Together with `key`, in an ordered bucket: only sort keys that begin with it. */
+  /**
+   * Watch only the keys that begin with this text. Together with `key` in an ordered bucket, it applies to the sort
+   * keys of that key's items.
+   */
   readonly prefix?: string | undefined;
-  /** Continues after the event with this `cursor`, of a watch with the same bucket, key and prefix. */
+  /**
+   * Continues after the event that had this `cursor`. The event must come from a watch with the same bucket, key and
+   * prefix.
+   */
   readonly cursor?: string | undefined;
   /** Aborting ends the loop, without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * - `ready` comes first. Each write that begins after it is followed by a `change` with that state or a later one, or by a `reset`.
- * - `change`: the key has what `get` would give, or was deleted or has expired. Versions may be skipped or repeated.
- * - `reset`: changes may have been missed. Read or list again; the watch goes on.
- * - `unreadable`: the key has changed, but the codec or the resolver has failed on it, as in `get`. The watch goes on.
+ * An event of a watch. Its `type` is one of these:
+ * - `ready` comes first. Each write that begins after it is followed by a `change` with that state or a later one, or
+ *   by a `reset`.
+ * - `change`: the key has changed. The event has what `get` would return, or `deleted: true` if the key was deleted or
+ *   has expired. Versions may be skipped or repeated.
+ * - `reset`: changes may have been missed, so read or list the keys again. The watch continues.
+ * - `unreadable`: the key has changed, but the codec or the resolver has failed on it, as it would in `get`. The watch
+ *   continues.
  */
 export type WatchEvent<Found> = { readonly cursor: string } & (
   | { readonly type: "ready" | "reset" }
@@ -33,21 +43,36 @@ export type WatchEvent<Found> = { readonly cursor: string } & (
   | ({ readonly type: "unreadable"; readonly error: unknown } & ItemKey)
 );
 
-/** A position of the largest cluster is shorter. A member would close the connection for a much longer text. */
+/**
+ * The longest cursor that the client sends. Even the largest cluster gives shorter ones, and a member would close the
+ * connection on a much longer text.
+ */
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
-/** A watch has no event for an error. So it reports a permission that stays away for this long, by ending. */
+/**
+ * How long a watch retries after `forbidden`, in case the permission comes back. After that it throws, because a watch
+ * has no event by which it could report an error and continue.
+ */
 const FORBIDDEN_MAX_MS = 60_000;
-/** The same for a new watch that is over its user's share. By then the node has freed the places of watches that ended between two pages. */
+/**
+ * How long a new watch retries while its user is over the limit of watches on a node. That gives the node time to free
+ * the slots of watches that have ended between two requests.
+ */
 const OVER_SHARE_MAX_MS = 2_500;
 
-/** One request. */
+/**
+ * Requests the next page of changes, without retries. The member may hold the request for `query.waitMs`, so that time
+ * is added to the timeout.
+ */
 export function nextPage(transport: Transport, query: WatchQuery, signal?: AbortSignal): Promise<ChangePage> {
   const timeoutMs = query.waitMs + sharedLimits.requestTimeoutMs;
   return transport.watch(query, { signal, timeoutMs });
 }
 
-/** `prepare` runs before the first request. Like that, it is repeated while the cluster cannot be reached. */
+/**
+ * Yields the events of a watch. `prepare` runs before the first request. Like the requests, it is retried while the
+ * cluster is unreachable.
+ */
 export async function* watchOf<Found extends object>(
   source: ValueSource<Found>,
   options: WatchOptions,
@@ -78,7 +103,8 @@ export async function* watchOf<Found extends object>(
       for (const [at, change] of page.changes.entries()) {
         signal?.throwIfAborted();
         if (change.read.siblings.length > 0) refuseOtherKind(source.consistent, change.read);
-        // A page's cursor lies behind all its changes.
+        // The page's cursor points after all its changes, so only the last event gets it. The earlier events get the
+        // previous cursor, so that resuming from one of them loses nothing.
         yield await eventOf(
           source,
           itemKeyOf(change),
@@ -94,7 +120,10 @@ export async function* watchOf<Found extends object>(
   }
 }
 
-/** The members check the rest. These texts would not reach them unchanged. */
+/**
+ * Validates the options of a watch, and returns the problem if there is one. It checks only for texts that could not be
+ * sent unchanged, such as overlong ones. The members check the rest.
+ */
 export function watchProblem({ key, prefix = "", cursor = "" }: WatchOptions): string | undefined {
   if (typeof cursor !== "string" || cursor.length > CURSOR_LENGTH_MAX)
     return "cursor must come from an event of this watch";

@@ -3,14 +3,15 @@ import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
 import type { ClientSession } from "../connection/client-session.js";
 import type { CallOptions } from "../connection/request-options.js";
 
-/** Larger values gain nothing in a batch. */
+/** The largest value that is sent in a batch. Larger values gain nothing from batching. */
 export const VALUE_BYTES_MAX = 16 * 1024;
 /** A batch of this size takes no further value. */
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**
- * Asks an owner of `partition`. The results say which values need a put of their own. The message is never repeated,
- * because a member can't tell a repeated batch from a new one.
+ * Sends a batch of puts to an owner of `partition`. The response says which values were stored, and which must be sent
+ * again as single puts. The batch is never retried as a whole, because a member cannot tell a repeated batch from a new
+ * one.
  */
 export function askPuts(
   session: ClientSession,

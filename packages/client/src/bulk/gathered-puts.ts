@@ -9,7 +9,10 @@ import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
 import type { PutGroup, PutOptions, WriteResult } from "../connection/request-options.js";
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
-/** After a lost batch, the client sends single puts for this long: a member of an earlier release closes the connection on each batch, which delays other calls. */
+/**
+ * After a batch has got no response, the client sends only single puts for this long. The cause may be a member of an
+ * earlier release, which closes the connection on every batch, and so delays other calls too.
+ */
 const PAUSE_MS = 60_000;
 
 interface WaitingPut extends PutEntry {
@@ -25,15 +28,16 @@ interface Batch {
 }
 
 export class GatheredPuts {
-  /** Batches that take further values, by their group and the first owner of their keys. */
+  /** The batches that still accept values, by their `putMany` call (the group) and the first owner of their keys. */
   readonly #open = new Map<PutGroup, Map<Address | undefined, Batch>>();
   #pausedUntilMs = 0;
 
   constructor(readonly session: ClientSession) {}
 
   /**
-   * Returns undefined if the put must be sent alone. The promise resolves with undefined if that turns out later, and nothing
-   * was written. It rejects if the value may have been written: a retry with the same operation id then completes the write.
+   * Adds a put to a batch, or returns undefined if it must be sent as a single put. The promise resolves with undefined
+   * if that turns out only later, and nothing was written. It rejects if the value may have been written; a retry with
+   * the same operation ID then completes the write.
    */
   add(
     bucket: string,
@@ -64,7 +68,10 @@ export class GatheredPuts {
     return batch;
   }
 
-  /** `options`: those of the first put. The puts of a group have the same content type and signal, and nearly the same time left. */
+  /**
+   * Sends a batch, and settles the promise of each put in it. `options` are those of its first put. All puts of a
+   * `putMany` have the same content type and signal, and nearly the same time left.
+   */
   async #send({ group, entries }: Batch, bucket: string, partition: number, options: PutOptions): Promise<void> {
     const { session } = this;
     const { contentType = "", timeoutMs = 0 } = options;
@@ -75,7 +82,8 @@ export class GatheredPuts {
         { bucket, contentType, withReceipts: true, entries },
         options,
       );
-      // Keys that exist are sent twice, first here and then alone. So the call stops batching if most values were not stored.
+      // A batch stores only new keys, so the value of an existing key is sent twice: here, and again as a single put.
+      // If that happens to most values, this `putMany` stops batching.
       if (receipts.length * 2 < entries.length) group.isWorthwhile = false;
       let stored = 0;
       for (const [at, { trace, resolve, reject }] of entries.entries()) {
@@ -86,7 +94,8 @@ export class GatheredPuts {
         else reject(new UnreachableError("too few replicas confirmed the write", { effect: "unknown" }));
       }
     } catch (error) {
-      // After a refusal or an abort, the single puts tell the caller what is wrong.
+      // If the batch was rejected or aborted, its values fall back to single puts, which report the error to the
+      // caller.
       const isLost = error instanceof KvorumError && error.effect === "unknown";
       if (isLost) this.#pausedUntilMs = session.nowMs() + PAUSE_MS;
       for (const { resolve, reject } of entries) {
@@ -98,7 +107,10 @@ export class GatheredPuts {
   }
 }
 
-/** Whether a batch can say all that the put says: it is a first attempt without a context, and leaves W and expiry to the bucket. */
+/**
+ * Whether a put can go into a batch, which has no room for most options. It must be a first attempt without a context
+ * or a condition, and use the bucket's W and TTL.
+ */
 function isPlain({ attempt, own, context, w, ttl, expires, ifAbsent, explain }: PutOptions): boolean {
   return attempt === 1 && !(own ?? context)?.length && (w ?? ttl ?? expires) === undefined && !ifAbsent && !explain;
 }

@@ -9,14 +9,14 @@ import type { KeyQuery } from "../transports/transport.js";
 
 export interface ValuePage {
   /**
-   * Decodes the values of the page, so that the caller can ask for the next page first. `value` is undefined for a key that must be read alone, because it has
-   * siblings, for example.
+   * Decodes the entries of the page. It is a function, so that the caller can request the next page first. `value` is
+   * undefined for a key that must be read with a get of its own, for example because it has siblings.
    */
   readonly entries: () => { readonly key: string; readonly value: RawSibling | undefined }[];
   readonly cursor: string | undefined;
 }
 
-/** Lists keys with their states. */
+/** Requests one page of a bucket's keys with their values. */
 export async function listValues(
   { session }: RawClient,
   bucket: string,
@@ -42,7 +42,7 @@ function onlyValueIn(body: Uint8Array): RawSibling | undefined {
     const [only, another] = valued(decodeState(new Reader(nodeText, body)));
     return only === undefined || another !== undefined ? undefined : new RawSibling(only);
   } catch (error) {
-    // A read of the key alone says which member sent a state that can't be decoded.
+    // The caller then reads this key with a get, whose error names the member that sent the malformed state.
     if (error instanceof MalformedError) return undefined;
     throw error;
   }

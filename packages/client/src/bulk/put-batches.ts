@@ -1,6 +1,7 @@
 /**
- * For `kvorum import`: writes many small values in few messages, which costs both sides a fraction of single puts (decision 36). What a member can't write in this way, and what a
- * lost message may have written, is sent again in a put of its own with the same operation id. So each value is written exactly once.
+ * Writes many small values in few messages, for `kvorum import`. That costs client and member a fraction of single puts
+ * (decision 36). If a member cannot store a value from a batch, or the batch gets no response, the value is sent again
+ * as a single put with the same operation ID. So each value is written exactly once.
  */
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
@@ -14,26 +15,37 @@ import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 /** One batch has at most this many values. */
 const VALUES_MAX = 256;
-/** How long one batch may take. Members write batches only while much time is left. */
+/** The timeout of one batch. It is generous, because a member writes a batch only if much of its time is left. */
 const TIMEOUT_MS = 10_000;
-/** How often a batch is sent while members are overloaded, and the first pause. */
+/**
+ * How often a batch is tried while the members are overloaded. The pause between tries grows in steps of `PAUSE_MS`.
+ */
 const TRIES_MAX = 8;
 const PAUSE_MS = 50;
 const BATCHES_IN_FLIGHT_MAX = 24;
-/** Further batches for a member wait here, where that costs less than in its memory. */
+/**
+ * The most batches that are in flight to one member. Further ones wait in the client, where they cost less than in the
+ * member's memory.
+ */
 const BATCHES_AT_MEMBER_MAX = 4;
-/** How many values of one batch are sent again at the same time. */
+/** How many values of one batch are sent again as single puts in parallel. */
 const AGAIN_AT_ONCE = 32;
-/** After so many failed batches in a row, all values are sent in puts of their own: members of an earlier release know no batches. */
+/**
+ * After this many failed batches in a row, batching stops, and all values are sent as single puts. The cause may be
+ * members of an earlier release, which do not support batches.
+ */
 const FAILURES_MAX = 3;
 
 export interface PutBatchesOptions<T> {
   readonly raw: RawClient;
-  /** Sends what can't be written in a batch. */
+  /** The transport for the values that must be sent as single puts. */
   readonly transport: RetryingTransport;
   readonly bucket: string;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged">;
-  /** Called once for each value, with what was passed to {@link PutBatches.add}. `error`: why it was not stored. */
+  /**
+   * Called once for each value, with the `item` that was passed to {@link PutBatches.add}. `error` is why the value was
+   * not stored, or undefined if it was.
+   */
   readonly onEnd: (item: T, error: unknown) => void;
 }
 
@@ -58,7 +70,7 @@ class Batch<T> {
 export class PutBatches<T> {
   readonly #options: PutBatchesOptions<T>;
   readonly #nextId = operationIds();
-  /** Batches that take further values, by the member that will get them. */
+  /** The batches that still accept values, by the member that will get them. */
   readonly #open = new Map<Address, Batch<T>>();
   readonly #sent = new Set<Batch<T>>();
   #failures = 0;
@@ -67,12 +79,15 @@ export class PutBatches<T> {
     this.#options = options;
   }
 
-  /** Whether a value of this size may be added. */
+  /** Whether a value of this size may be added. If not, the caller must write it with a single put. */
   takes(bytes: number): boolean {
     return bytes <= VALUE_BYTES_MAX && this.#failures < FAILURES_MAX;
   }
 
-  /** Writes a value that replaces nothing. `key`: the id of `name` in the bucket. Do not modify `value` until it has ended. */
+  /**
+   * Adds a value to a batch. It is written without a context, so it replaces no existing version. The second argument
+   * has the ID and partition of the key `name`. Do not modify `value` until `onEnd` was called for it.
+   */
   add(name: Key, { id, partition }: KeyId, value: Uint8Array, contentType: string, item: T): void {
     const { raw, bucket } = this.#options;
     const owner = raw.ring.owners(partition)[0] ?? "";
@@ -90,13 +105,19 @@ export class PutBatches<T> {
     if (batch.values.length === VALUES_MAX || batch.bytes >= BATCH_BYTES_MAX) this.#send(batch);
   }
 
-  /** Waits while many batches are in flight. If there are none, sends what was added so far: the next value may come late. */
+  /**
+   * Provides backpressure: waits while too many batches are in flight. If none is in flight, it sends the partly filled
+   * ones, because the next value may be a long time coming.
+   */
   async settled(): Promise<void> {
     while (this.#sent.size >= BATCHES_IN_FLIGHT_MAX) await Promise.race([...this.#sent].map(({ ended }) => ended));
     if (this.#sent.size === 0) this.#sendAll();
   }
 
-  /** Waits until a value of this key that was added before has ended. */
+  /**
+   * Sends and awaits every batch that contains a value for `key`, so that the caller's next write of that key comes
+   * after it.
+   */
   async ended(key: Key): Promise<void> {
     const name = nameOf("", key);
     const isIt = (other: Key): boolean => (typeof other === "string" ? other === key : nameOf("", other) === name);
@@ -105,7 +126,7 @@ export class PutBatches<T> {
     for (const batch of this.#sent) if (hasName(batch)) await batch.ended;
   }
 
-  /** Waits until all values have ended. */
+  /** Sends all remaining batches, and waits until every value has been stored or has failed. */
   async end(): Promise<void> {
     this.#sendAll();
     await Promise.all([...this.#sent].map(({ ended }) => ended));
@@ -135,7 +156,8 @@ export class PutBatches<T> {
     if (again.length === 0) return;
     const next = async (): Promise<void> => {
       for (let at = again.pop(); at !== undefined; at = again.pop()) {
-        // Nothing of it can have been written only if the member says so.
+        // The single put counts as a first attempt only if the member has said that it did not write the value.
+        // Otherwise it is marked as a retry, so that the coordinator looks for the earlier write.
         const attempt = results?.[at] === "alone" ? 1 : 2;
         await this.#alone(values[at] as Value<T>, contentType, attempt);
       }
@@ -143,7 +165,10 @@ export class PutBatches<T> {
     await Promise.all(Array.from({ length: AGAIN_AT_ONCE }, next));
   }
 
-  /** Asks again while the members are overloaded. Undefined if no answer came. */
+  /**
+   * Sends a batch by calling `run`, and retries while the members are overloaded. Returns the result for each value, or
+   * undefined if the batch has failed.
+   */
   async #ask(run: () => Promise<ClientPutsSaid>): Promise<readonly PutResult[] | undefined> {
     for (let tries = 1; ; tries++) {
       try {
@@ -156,7 +181,7 @@ export class PutBatches<T> {
           await pause(PAUSE_MS * tries * (0.5 + Math.random()), { closed: this.#options.raw.closed });
           continue;
         }
-        // The values are sent again one by one, and those puts tell what is wrong.
+        // Drop the error. The values are sent again as single puts, which report what is wrong.
         this.#failures++;
         return undefined;
       }

@@ -51,7 +51,7 @@ export interface ClientOptions {
   readonly signal?: AbortSignal | undefined;
   /** If the ring is older than this when a call starts, the client requests a new one. */
   readonly ringMaxAgeMs?: number;
-  /** Tests pass a clock of their own. */
+  /** The clock for timers and deadlines. Tests pass their own. */
   readonly clock?: Clock;
 }
 

@@ -23,7 +23,10 @@ const SLOWEST_BYTES_PER_MS = 16;
 const TRANSFER_BYTES = 8 * 1024;
 
 export class LineTimes {
-  /** The shortest time that the greeting or a reply has taken. */
+  /**
+   * The estimated round-trip time: the shortest time that the handshake or any response has taken. It is 0 if that is
+   * negligible.
+   */
   roundTripMs = 0;
   /**
    * How many bytes of the outgoing stream the member is known to have read, because it has responded to the request

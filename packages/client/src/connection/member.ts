@@ -108,7 +108,7 @@ export class Member {
     return this.#refusedUntilMs === 0 ? this.pending : this.pending + this.#refusedLoad();
   }
 
-  /** Whether the member has just refused a request. */
+  /** Whether the member has rejected a request within the last `REFUSED_MS`, so that the router should avoid it. */
   get refuses(): boolean {
     return this.load > this.pending;
   }
@@ -169,7 +169,7 @@ export class Member {
     return this.#connection?.greeted === true;
   }
 
-  /** Whether the member is connected, and runs an earlier release. */
+  /** Whether the member is connected, and runs release 0.1. */
   get isEarlier(): boolean {
     return this.#connection?.isEarlier === true;
   }

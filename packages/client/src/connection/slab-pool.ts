@@ -4,11 +4,16 @@
  */
 import { Writer, type TextCodec } from "@kvorum/core/client";
 
-/** A slab with this many bytes goes to the socket, and the next one is started. */
+/**
+ * A send buffer (slab) counts as full at this size. It is queued for the socket, and further frames go into a new one.
+ */
 export const SLAB_BYTES_FULL = 128 * 1024;
-/** A new slab is small and grows, because one change may send a short frame to thousands of watchers in one turn. */
+/**
+ * The initial size of a send buffer (slab). It starts small and grows, because one change may send a short frame to
+ * thousands of watchers at once, each on its own connection.
+ */
 const SLAB_BYTES_FIRST = 1024;
-/** A slab that a large frame has enlarged beyond this is not reused. */
+/** A send buffer (slab) that a large frame has enlarged beyond this size is not reused. */
 const SLAB_BYTES_KEPT = 3 * SLAB_BYTES_FULL;
 const SLABS_KEPT = 16;
 

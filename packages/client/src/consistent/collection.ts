@@ -22,7 +22,10 @@ import type {
 } from "./options.js";
 import type { Registers } from "./registers.js";
 
-/** The calls on one item, as a `ConsistentBucket` describes them for one key. `Sort` names the item. */
+/**
+ * The calls on one item of a collection. Each works like the method of `ConsistentBucket` with the same name, but takes
+ * a sort key.
+ */
 export interface ConsistentItemCalls<Sort, T, In = never> {
   /** @internal */
   readonly registers: Registers<T>;
@@ -42,21 +45,31 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
   ): Promise<VersionWritten | undefined>;
 }
 
-/** What a transaction needs of a collection. So a collection that a program has wrapped needs none of the other methods. */
+/**
+ * The part of a collection that a transaction needs. If your program wraps a collection, the wrapper needs only these
+ * methods.
+ */
 export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;
   /**
-   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It shows every write that was answered before it began, but is
-   * no snapshot: an item that is written meanwhile may or may not appear.
+   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. It shows every write
+   * that was acknowledged before it began, but it is not a snapshot: an item that is written meanwhile may or may not
+   * appear.
    */
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
 }
 
-/** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
+/**
+ * The items under one key of an ordered, strongly consistent bucket. Get it with `bucket.collection(key)`, which sends
+ * no request. Each item has its own version and expiry.
+ */
 export interface ConsistentCollection<T, In = never, Index extends string = string>
   extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
   range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
-  /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
+  /**
+   * Like `ConsistentBucket.find`, for an index with `local: true`. It lists only this collection's items, and asks only
+   * the replicas of its key.
+   */
   find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
   getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
   putMany(

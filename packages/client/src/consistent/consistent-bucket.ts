@@ -49,8 +49,11 @@ import type { UpdateLines } from "../updating/update-line.js";
 const NO_BYTES = new Uint8Array();
 
 /**
- * Create it with `kv.consistentBucket(name, …)`. Every call needs a majority of the key's owners, and otherwise rejects with a QuorumNotMetError.
- * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes take besides `T`: the input type of a schema.
+ * A strongly consistent bucket with typed values. Create it with `kv.consistentBucket(name, …)`.
+ *
+ * Every call needs a majority of the key's replicas, and otherwise rejects with a QuorumNotMetError. If a write rejects
+ * with the `effect` "unknown", it takes effect once or never. `In` is what writes accept besides `T`: the input type of
+ * a schema.
  */
 export class ConsistentBucket<T, In = never, Index extends string = string> {
   static {
@@ -69,7 +72,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     this.#lines = lines;
   }
 
-  /** Reads a key, and sees every write that was answered before. Returns undefined if it has no value. */
+  /**
+   * Reads a key, and sees every write that was acknowledged before the call. Returns undefined if the key has no value.
+   */
   get(key: Key, options: ConsistentReadOptions = NO_OPTIONS): Promise<Versioned<T> | undefined> {
     return this.#call("get", key, options, async (key, each, deadline) => {
       const read = await this.registers.read(key, each, deadline);
@@ -79,8 +84,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Reads many keys, each at a moment of its own: to read them at one moment, use a transaction. The result has one entry for each key, in the
-   * order of `keys`; a key that fails does not reject the whole call. `timeout` applies to each key.
+   * Reads many keys. The result is not a snapshot: for that, use a transaction. It has one outcome for each key, in the
+   * order of `keys`, and a key that fails does not reject the whole call. `timeout` applies to each key.
    */
   getMany(keys: Iterable<Key>, options: ConsistentReadOptions = NO_OPTIONS): Promise<GetOutcome<Versioned<T>>[]> {
     options = copyOfOptions("consistent get", options);
@@ -103,8 +108,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Writes many keys, each on its own: for all or nothing, use a transaction. The result has one entry for each, in the order of `entries`; an entry that
-   * fails does not reject the whole call. Entries of one key are written in their order. Under one `idempotencyKey`, each entry takes effect once.
+   * Writes many keys. It is not atomic: for that, use a transaction. The result has one outcome for each entry, in the
+   * order of `entries`, and an entry that fails does not reject the whole call. Entries of the same key are written in
+   * their order. If you repeat the call with the same `idempotencyKey`, each entry takes effect once.
    */
   putMany(
     entries: Iterable<ConsistentEntry<T | In>>,
@@ -118,8 +124,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Reads, writes and deletes many keys, each on its own: for all or nothing, use a transaction. The result has one entry for each operation, in their order;
-   * one that fails does not reject the whole call. Operations on one key run in their order, all others at the same time.
+   * Reads, writes and deletes many keys. It is not atomic: for that, use a transaction. The result has one outcome for
+   * each operation, in their order, and one that fails does not reject the whole call. Operations on the same key run
+   * in their order, and all others run concurrently.
    */
   async batch<const O extends readonly ConsistentBatchOperation<T | In>[]>(
     operations: O,
@@ -139,7 +146,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     })) as never;
   }
 
-  /** Deletes the value, if there is one. @throws ConditionFailedError if `ifVersion` does not hold, also if the key has no value. */
+  /**
+   * Deletes the value, if there is one.
+   * @throws ConditionFailedError if `ifVersion` does not hold, which includes the case that the key has no value.
+   */
   delete(key: Key, options: ConsistentDeleteOptions = NO_OPTIONS): Promise<void> {
     return this.#call("delete", key, options, async (key, each, deadline) => {
       tell(each, (await this.registers.write(key, undefined, "", each, deadline)).trace);
@@ -147,9 +157,12 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Calls `change` with the value (undefined if there is none), and writes the result if the key has not changed meanwhile. Otherwise it calls `change` again,
-   * until it wins or its time is over: so `change` should have no other effects. If `change` throws, the call rejects with that error and writes nothing.
-   * The value keeps its expiry, unless `ttl` is given. Updates of one key that wait in this client share one read and one write.
+   * Calls `change` with the value (undefined if there is none), and writes the result if the key has not changed
+   * meanwhile. Otherwise it reads and calls `change` again, until it succeeds or times out, so `change` should have no
+   * side effects. If `change` throws, the call rejects with that error and writes nothing.
+   *
+   * The value keeps its expiry, unless `ttl` is given. Updates of the same key that are queued in this client share one
+   * read and one write.
    */
   update(
     key: Key,
@@ -171,8 +184,11 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Changes a JSON value in one request, atomically, and returns the new one. A missing key counts as `{}`. The patch is `{ increment, add, remove }`, or
-   * else the fields to set. Patches never lose against each other, so this is the fastest way to count. With a schema it runs like `update`, so that the new value is checked first.
+   * Changes a JSON value atomically in one request, and returns the new value. A missing key counts as `{}`. The patch
+   * is either `{ set, increment, add, remove }`, or an object with the fields to set.
+   *
+   * Concurrent patches never have to be retried because of each other, so this is the fastest way to count. With a
+   * schema, it runs like `update`, so that the new value is validated first.
    * @throws ConditionFailedError if `ifVersion` does not hold, ValidationError if the patch does not fit the value.
    */
   patch(
@@ -200,7 +216,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     });
   }
 
-  /** Sets how long the value stays from now on, in seconds (0: it never expires). The value gets a new version. Returns undefined if the key has no value. */
+  /**
+   * Sets the key's time to live, in seconds from now (0: it never expires). The value stays the same, but gets a new
+   * version. Returns undefined if the key has no value.
+   */
   touch(
     key: Key,
     ttl: Duration,
@@ -223,7 +242,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     yield* keysOf(this.registers.transport, this.name, await this.registers.listing("keys", options));
   }
 
-  /** Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Each is read at a moment of its own. */
+  /**
+   * Lists the keys like {@link keys}, each with what `get` would return. In an ordered bucket, it lists every item. The
+   * list is not a snapshot: each key is read at a different moment.
+   */
   entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#entries(options));
   }
@@ -236,8 +258,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Lists the JSON values that match in one of the bucket's indexes, as `Documents.find` does. It shows each write that was acknowledged
-   * before it began. It is no snapshot, so it cannot keep a field unique: use a transaction for that.
+   * Lists the JSON values that match in one of the bucket's secondary indexes, like `Documents.find`. It shows each
+   * write that was acknowledged before it began. It is not a snapshot, so you cannot use it to keep a field unique: use
+   * a transaction for that.
    */
   find(index: Index, options: ConsistentFindOptions<bigint> = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
@@ -257,7 +280,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     yield* rangeOf(this.registers.sourceFor(each), key, each);
   }
 
-  /** As {@link Bucket.watch}. It shows only writes that have taken effect. The keys of one transaction are separate changes. */
+  /**
+   * Yields the changes of a key, a prefix or the whole bucket, like {@link Bucket.watch}. It shows only committed
+   * writes. Each key of a transaction is a separate change.
+   */
   watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
     return this.#watch(options, false);
   }
@@ -269,12 +295,17 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     );
   }
 
-  /** As {@link Bucket.live}. */
+  /**
+   * Runs a live query, like {@link Bucket.live}: it yields the result of `read` at once, and again after each change.
+   */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return liveOf(this.liveScope(undefined, options), read, options);
   }
 
-  /** @internal As in `Bucket`. If the watch of a collection creates the bucket, it must make it ordered. */
+  /**
+   * @internal Describes what a live query must watch for this bucket, or for the collection `key` in it. If the watch
+   * of a collection has to create the bucket, it makes the bucket ordered.
+   */
   liveScope(key?: string, options?: LiveOptions): LiveScope {
     const isOfItems = key !== undefined;
     const prepare = (signal: AbortSignal): Promise<void> =>
@@ -282,7 +313,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     return { bucket: this.name, transport: this.registers.transport, key, prepare };
   }
 
-  /** @internal As in `Bucket`. */
+  /** @internal An object that identifies the client, for React's hooks. See `Bucket.owner`. */
   get owner(): object {
     return this.registers.transport.closed;
   }
@@ -290,12 +321,16 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   #createToWatch({ signal, key, prefix, cursor }: WatchOptions, isOfItems: boolean): Promise<void> {
     const { registers } = this;
     const isOrdered = isOfItems || registers.options.ordered === true || Boolean(key && prefix);
-    // Only an ordered bucket lets a watch of sort keys begin.
+    // A new watch with both `key` and `prefix` filters by sort key, and members reject that unless the bucket is
+    // ordered. So it creates even a deleted bucket again, which other watches do not.
     const check = key && prefix && !cursor ? "confirm" : "confirmUnlessDeleted";
     return registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
   }
 
-  /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
+  /**
+   * Returns the collection of `key`: its items, sorted by their sort keys. The bucket must be ordered: see the option
+   * `ordered` of `kv.consistentBucket`.
+   */
   collection(key: string): ConsistentCollection<T, In, Index> {
     const { registers } = this;
     // A key that is undefined by mistake must not turn a search or a watch into one of the whole bucket.
@@ -304,13 +339,17 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
       registers,
       range: (options = {}) => listing(this.#range(key, options)),
       find: (index, options = {}) => listing(this.#find(index, scope.key, options)),
-      // If one of these creates the bucket, it must make it ordered.
+      // These replace the generic `watch` and `live` of collections, because they must make the bucket ordered if they
+      // create it.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
       live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),
     });
   }
 
-  /** Copies the key, checks the options, starts the call's time, and names the key in errors. */
+  /**
+   * The common wrapper of all calls on one key. It copies the key, checks the options, starts the deadline, runs
+   * `work`, and adds the key's name to errors.
+   */
   async #call<O extends CallOptions, R>(
     call: "get" | "put" | "delete" | "update" | "patch" | "touch",
     key: Key,

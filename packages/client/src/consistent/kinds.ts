@@ -1,4 +1,7 @@
-/** Makes a bucket consistent when a client first uses it as such, and says why if it cannot be. After a deletion, only a write does so again (SPEC, I552). */
+/**
+ * Makes a bucket strongly consistent when a client first uses it through `consistentBucket`, and explains why if that
+ * is not possible. If the bucket is deleted later, only a write creates it again (SPEC, I552).
+ */
 import { consistentCommand } from "@kvorum/core/client";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
@@ -6,11 +9,18 @@ import type { CallOptions } from "../connection/request-options.js";
 import type { Deadline } from "../waits/deadline.js";
 import { tracked } from "../waits/read-tracking.js";
 
-/** One for each client. The members refuse registers in other buckets, so no guarantee depends on what it remembers. */
+/**
+ * Remembers which buckets one client has found to be strongly consistent. This is only a cache: members reject requests
+ * for registers in other buckets, so no guarantee depends on it.
+ */
 export class ConsistentKinds extends BucketKinds {
   protected readonly kind = "consistent";
 
-  /** Runs a read of `key` or of its items. Gives undefined if the bucket was deleted since this client's first call. */
+  /**
+   * Runs `read`, a read of `key` or of its items. At the client's first use of the bucket, it first makes the bucket
+   * strongly consistent. If the bucket has been deleted since, it resolves with undefined, and does not create the
+   * bucket again.
+   */
   reading<T>(
     bucket: string,
     key: string,
@@ -26,8 +36,10 @@ export class ConsistentKinds extends BucketKinds {
   }
 
   /**
-   * Finds out why a read of `keys` was refused for their kind, by plain reads. False if a member or an owner knows the bucket as consistent, and so refuses
-   * these too, or if it is available and has one of the keys.
+   * Whether the bucket has been deleted, after a strongly consistent read of `keys` has failed with `kind-fixed`. A
+   * deleted bucket is eventually consistent and empty, so this tries eventually consistent reads of the same keys. It
+   * returns false if those are rejected too, because some member knows the bucket as strongly consistent, or if they
+   * find a value.
    */
   async isDeleted(bucket: string, keys: readonly string[], deadline: Deadline): Promise<boolean> {
     const options = {
@@ -46,13 +58,20 @@ export class ConsistentKinds extends BucketKinds {
     }
   }
 
-  /** Like {@link ensure}, but asks again if the token may. A list or a watch does not name the kind of its keys, so no member would refuse it. */
+  /**
+   * Like {@link ensure}, but reads the bucket's settings again even if it is already known, provided that the token may
+   * read them. Lists and watches need this, because their requests do not say which kind of bucket they expect, so no
+   * member would reject them.
+   */
   confirm(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.get(bucket) === true) this.known.delete(bucket);
     return this.ensure(bucket, isOrdered, deadline);
   }
 
-  /** Like {@link confirm}, but a bucket that was deleted since the client's first call stays so. */
+  /**
+   * Like {@link confirm}, but does not create a bucket again that has been deleted since the client's first use of it.
+   * A bucket counts as deleted if it is no longer strongly consistent and has no keys.
+   */
   async confirmUnlessDeleted(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) return this.ensure(bucket, isOrdered, deadline);
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read"), signal: deadline.ends.signal });
@@ -68,9 +87,14 @@ export class ConsistentKinds extends BucketKinds {
     } while (cursor !== undefined);
   }
 
-  /** @throws KvorumError `kind-fixed` if the bucket is available and has keys, `forbidden` if the token may not create it. */
+  /**
+   * Makes the bucket strongly consistent, unless it already is.
+   * @throws KvorumError `kind-fixed` if the bucket is eventually consistent and has keys, `forbidden` if the token may
+   * not configure it.
+   */
   protected async create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
-    // A token that may only write cannot read settings. It tries to create the bucket, and else leaves the check to the members.
+    // A token that may only write cannot read the settings. The client then tries to create the bucket anyway. If that
+    // is forbidden too, it continues, because members reject requests if the bucket has the wrong kind.
     const config = await this.transport
       .bucketConfig(bucket, { timeoutMs: deadline.left("read") })
       .catch(unlessForbidden);
@@ -89,7 +113,10 @@ export class ConsistentKinds extends BucketKinds {
   }
 }
 
-/** The call that needed the bucket has written nothing, even if the bucket was created. */
+/**
+ * Rewords the error of a failed attempt to make a bucket strongly consistent. Its `effect` becomes "none", because the
+ * program's call has written nothing, even if the change of the settings may have taken effect.
+ */
 function notCreated(bucket: string, isOrdered: boolean, error: unknown): unknown {
   if (!(error instanceof KvorumError)) return error;
   const why = isForbidden(error)

@@ -1,4 +1,7 @@
-/** The options and results of a consistent bucket's calls. They have no quorums and no contexts: a majority decides, and a key has one version. */
+/**
+ * The options and results of a strongly consistent bucket's calls. They have no quorums and no contexts, because every
+ * call needs a majority, and a key has only one version.
+ */
 import type { FindOptions } from "../buckets/find.js";
 import type { Trace } from "@kvorum/core/client";
 import type { Outcome } from "../buckets/many.js";
@@ -16,26 +19,32 @@ import type { ItemKey } from "../base/key.js";
 
 /** The result of a write. */
 export interface VersionWritten {
-  /** Names this write of the key, for `ifVersion`. Over HTTP it is the `ETag`, without its quotes. */
+  /**
+   * Identifies this write of the key. Pass it as `ifVersion` to make a later write conditional. Over HTTP it is the
+   * `ETag`, without its quotes.
+   */
   readonly version: string;
-  /** Only with `explain`. */
+  /** The trace of the request, if the call had the option `explain`. */
   readonly trace?: Trace;
 }
 
-/** The value of a key. */
+/** The value of a key in a strongly consistent bucket, with its version. */
 export interface Versioned<T> extends VersionWritten {
   readonly value: T;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */
   readonly expires?: number;
 }
 
-/** A first call with a sort key makes a new bucket ordered even without `ordered`. */
+/**
+ * The options of `kv.consistentBucket`. If the call that creates the bucket has a sort key, the bucket becomes ordered
+ * even without the option `ordered`.
+ */
 export interface ConsistentBucketOptions<T, In = never, Index extends string = string>
   extends
     Omit<BucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
     Pick<BucketModel<Index>, "indexes"> {}
 
-/** The same with a schema in place of the codec. */
+/** The options of `kv.consistentBucket` for JSON values, with a schema in place of the codec. */
 export interface ConsistentSchemaOptions<T, In = unknown, Index extends string = string>
   extends
     Omit<SchemaBucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
@@ -45,22 +54,31 @@ export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy">
 
 export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "timeout" | "explain" | "idempotencyKey"> {
   /**
-   * Only if the key's value has this version (an `ETag` may keep its quotes), or with `*` any; otherwise the call rejects with a ConditionFailedError. Undefined is no condition, so
-   * `ifVersion: found?.version` does not protect a key that had no value: use `ifAbsent` for that.
+   * Writes only if the key's value has this version, or with `*` if it has any value. Otherwise the call rejects with a
+   * ConditionFailedError. You can pass an `ETag` with its quotes.
+   *
+   * Undefined means no condition, so `ifVersion: found?.version` does not protect a key that had no value: use
+   * `ifAbsent` for that.
    */
   readonly ifVersion?: string | undefined;
 }
 
 export interface ConsistentPutOptions extends ConsistentDeleteOptions, Pick<PutOptions, "ttl" | "expires"> {
-  /** Only if the key has no value; otherwise the call rejects with a ConditionFailedError. Of several such calls at once, one succeeds. */
+  /**
+   * Writes only if the key has no value. Otherwise the call rejects with a ConditionFailedError. Of several such
+   * concurrent calls, one succeeds.
+   */
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
+/**
+ * The options of `patch`. The value keeps its expiry, unless `ttl` or `expires` is given here, or the bucket was opened
+ * with a `ttl`.
+ */
 export interface ConsistentPatchOptions
   extends ConsistentDeleteOptions, Pick<PatchOptions, "ttl" | "expires" | "mergePatch" | "ifExists"> {}
 
-/** The timeout covers all attempts together. */
+/** The options of `update`. The timeout covers all its attempts together. */
 export interface ConsistentUpdateOptions extends Pick<
   UpdateOptions<never>,
   "signal" | "timeout" | "explain" | "ttl" | "ifExists"
@@ -70,7 +88,7 @@ export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | 
 
 export interface ConsistentFindOptions<Big extends bigint = never> extends Omit<FindOptions<Big>, "r"> {}
 
-/** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
+/** One key to write with `putMany`. An entry's `ttl` or `expires` replaces both of these options of the call. */
 export interface ConsistentEntry<T>
   extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
   readonly value: T;

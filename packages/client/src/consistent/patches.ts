@@ -1,4 +1,7 @@
-/** A patch of a consistent key that a schema must check, and that cannot run as an update. */
+/**
+ * Validates a patch of a strongly consistent key against the schema, if the patch cannot run as an `update` because it
+ * has `ifVersion`, `idempotencyKey` or `expires`.
+ */
 import { versionOfTag } from "@kvorum/core/client";
 import { preparePatch, type PatchBody, type Typed } from "../buckets/checked-patch.js";
 import { keeping } from "../buckets/kept.js";
@@ -8,7 +11,11 @@ import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentPatchOptions } from "./options.js";
 import { heldIn, type Registers } from "./registers.js";
 
-/** Returns the patch to send, and its options. If its start had to be stored first, their `ifVersion` names that. */
+/**
+ * Reads the key, validates the patch against its value, and returns the patch and the options to send. If the schema
+ * has to migrate the value or add defaults, that value is written first, and an `ifVersion` in the returned options is
+ * replaced by its new version.
+ */
 export async function preparedPatch<T>(
   registers: Registers<T>,
   key: Key,

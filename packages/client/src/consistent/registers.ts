@@ -1,4 +1,7 @@
-/** The steps of which a consistent bucket's calls consist: requests for its registers, and values through its codec. */
+/**
+ * The building blocks of a strongly consistent bucket's calls: reading and writing its registers, and converting values
+ * with its codec.
+ */
 import { versionOfTag, type Operation, type OperationResult, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf, type Urgency } from "../buckets/asked.js";
 import { msOf, secondsOf } from "../buckets/durations.js";
@@ -58,7 +61,10 @@ export class Registers<T> {
     return this.options.ordered === true || hasSort(key);
   }
 
-  /** Checks the options of a list, waits until the bucket is consistent, and returns them with the bucket's timeout. */
+  /**
+   * Prepares a list: checks its options, and waits until the bucket is known to be strongly consistent. Returns a copy
+   * of the options, with the bucket's timeout as the default.
+   */
   async listing<O extends CallOptions>(
     call: "keys" | "consistent entries" | "consistent range" | "consistent find",
     options: O,
@@ -66,7 +72,8 @@ export class Registers<T> {
   ): Promise<O> {
     options = copyOfOptions(call, options);
     checkOptions(taken(call, options));
-    // The members check the kind of a range themselves, and a deleted bucket has no index.
+    // A range or a find need not read the bucket's settings again. Members reject a range in the wrong kind of bucket,
+    // and a find in a deleted bucket fails because its index is gone.
     const check = call === "consistent range" || call === "consistent find" ? "ensureOnce" : "confirmUnlessDeleted";
     await at(this.name, this.kinds[check](this.name, isOrdered, this.deadline(options)));
     return { ...options, timeout: options.timeout ?? this.options.timeout };
@@ -83,7 +90,7 @@ export class Registers<T> {
     };
   }
 
-  /** What `get` gives for a read. */
+  /** Decodes a read into the result that `get` returns, or undefined if the key has no value. */
   foundOf(read: ReadResult, deadline: Deadline, key?: Key): Versioned<T> | Promise<Versioned<T>> | undefined {
     const held = heldIn(read);
     return (
@@ -96,7 +103,11 @@ export class Registers<T> {
     );
   }
 
-  /** Undefined if the bucket was deleted. `lostForMs`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  /**
+   * Reads a register. Resolves with undefined if the bucket has been deleted. `lostForMs` is set only for the read of
+   * an update (see `GetCommand.lostForMs`). That read queues at one member behind other updates of the key, so it
+   * ignores the option `hedge`. Like a write, it creates a deleted bucket again.
+   */
   read(
     key: Key,
     { signal, hedge, explain }: ConsistentReadOptions,
@@ -116,7 +127,7 @@ export class Registers<T> {
       : this.kinds.using(this.name, this.wantsOrder(key), deadline, send);
   }
 
-  /** Deletes the key if `bytes` is undefined. */
+  /** Writes or patches a register, or deletes it if `bytes` is undefined. */
   write(
     key: Key,
     bytes: Uint8Array | undefined,
@@ -141,13 +152,16 @@ export class Registers<T> {
     });
   }
 
-  /** A put as a step of a transaction. */
+  /** Builds the operation for a put inside a transaction. */
   putOperation(item: ItemKey, value: Uint8Array, contentType: string, { ttl, expires }: Expiry): Operation {
     const ttlSeconds = expires === undefined ? secondsOf(ttl ?? this.options.ttl) : undefined;
     return { op: "put", bucket: this.name, ...item, value, contentType, ttlSeconds, expiresAtMs: expires };
   }
 
-  /** `version`: that of the value which this one was made from. */
+  /**
+   * Encodes a value for a write. If the value is an edit of a stored one, `version` and `source` describe that stored
+   * value.
+   */
   encoded(
     value: T,
     version: string | undefined,
@@ -157,7 +171,10 @@ export class Registers<T> {
     return encodedEdit(this, value, version, deadline, source);
   }
 
-  /** A put that names a version is an edit of it. */
+  /**
+   * Encodes the value of a `put`. With a schema, a put that has `ifVersion` is encoded as an edit of that version, so
+   * the stored parts that the program has not changed are kept.
+   */
   encodedForPut(
     key: Key,
     value: T,
@@ -174,7 +191,9 @@ export class Registers<T> {
     );
   }
 
-  /** The codec gets a copy if it may keep the bytes. */
+  /**
+   * Decodes a stored value. The codec gets a copy of the bytes, unless it promises not to keep them (`readsInPlace`).
+   */
   decoded({ bytes, contentType, version }: Held, deadline: Deadline): T | Promise<T> {
     const value = this.codec.readsInPlace === true ? bytes : new Uint8Array(bytes);
     const given = decoded(this.codec, { value, received: value, contentType, dot: version }, version);
@@ -182,26 +201,30 @@ export class Registers<T> {
   }
 }
 
-/** The proposer looks for earlier attempts before it refuses a write, so none of them has taken effect. */
+/**
+ * Converts a node's error for a failed condition into a ConditionFailedError, or into `not-found` if the condition was
+ * `ifExists` (`needsValue`). The new error has the `effect` "none" even after retries, because the proposer checks that
+ * no earlier attempt was applied before it rejects a write.
+ */
 function refuseCondition(error: unknown, needsValue: boolean): never {
   const hasFailed = error instanceof KvorumError && (error.code === "condition-failed" || error.code === "exists");
   if (!hasFailed) throw error;
   throw needsValue ? noValueError(error.trace) : new ConditionFailedError(error.message, { trace: error.trace });
 }
 
-/** Undefined if the key has no value. */
+/** Extracts a register's value from a read. Returns undefined if the key has no value. */
 export function heldIn({ siblings: [only], version = "" }: ReadResult): Held | undefined {
   return only && { bytes: only.received, contentType: only.contentType, version, expires: only.expires };
 }
 
-/** The same for a step of a transaction. */
+/** Extracts the value from one operation of a transaction, or from its result. Returns undefined if it has none. */
 export function heldFrom({ value, contentType = "", version = "", expiresAtMs }: OperationResult = {}):
   | Held
   | undefined {
   return value && { bytes: value, contentType, version, expires: expiresAtMs };
 }
 
-/** Fields that are not set are left out. */
+/** Builds the result that the program gets for a value. `expires` and `trace` are left out if they are not set. */
 export function versioned<T>(
   value: T,
   { version, expires }: Omit<Held, "bytes" | "contentType">,

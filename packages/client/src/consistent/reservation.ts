@@ -1,6 +1,7 @@
 /**
- * The read and the write of an update that has lost again and again. Updates take turns, but puts and patches do not, and could come between
- * for ever. So this one runs as a transaction that reserves its key, and other writers wait for up to a second (SPEC, I385).
+ * The read and the write of an update whose compare-and-set has failed several times. The owner queues competing
+ * updates, but puts and patches bypass that queue, and could starve an update forever. So the update now runs as a
+ * transaction that reserves its key, which makes other writers wait for up to a second (SPEC, I385).
  */
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../errors.js";
@@ -24,7 +25,10 @@ export class UpdateReservation extends Reservation {
     return heldFrom(await this.#send({ op: "get", bucket: this.registers.name, ...itemKeyOf(key) }, deadline));
   }
 
-  /** Like {@link Registers.write}. */
+  /**
+   * Writes the value in a transaction that uses the reservation. It takes the same arguments as
+   * {@link Registers.write}.
+   */
   async write(
     key: Key,
     bytes: Uint8Array,
@@ -39,7 +43,10 @@ export class UpdateReservation extends Reservation {
     return { version: result.version, expires: result.expiresAtMs };
   }
 
-  /** Undefined if the operation's condition has failed. */
+  /**
+   * Sends a transaction with one operation, and returns its result. Returns undefined if the operation's condition has
+   * failed.
+   */
   async #send(operation: Operation, deadline: Deadline): Promise<OperationResult | undefined> {
     const isRead = operation.op === "get";
     const { results } = await this.transport.transact([operation], {

@@ -1,17 +1,24 @@
-/** The requests of a register's updates: a read, and a write on the condition of its version. */
+/** The requests that update a register: a read, and then a write on the condition that the version is unchanged. */
 import type { Key } from "../base/key.js";
 import type { Base, Held, Leader, Requests } from "../updating/target.js";
 import type { Deadline } from "../waits/deadline.js";
 import { heldIn, versioned, type Registers } from "./registers.js";
 import { UpdateReservation } from "./reservation.js";
 
-/** Other updates can win before an update has its turn, and again when turns are shared. Later losses are to other writes. */
+/**
+ * After this many failed compare-and-sets, an update reserves its key. It can lose twice to other updates: once before
+ * the owner queues it, and once if the owner lets several queued updates read at the same time. Further losses are to
+ * puts and patches, which only a reservation holds back.
+ */
 const LOSSES_TO_RESERVE = 3;
 
 export class RegisterRequests implements Requests {
   readonly sharing = ["register"];
   #reservation: UpdateReservation | undefined;
-  /** False once a reservation was refused: a node may take larger values than a transaction does. */
+  /**
+   * False once a request with a reservation has been rejected as invalid, so that the update falls back to ordinary
+   * requests. A reservation uses a transaction, whose size limit can be lower than that of a put.
+   */
   #mayReserve = true;
 
   constructor(readonly registers: Registers<unknown>) {}

@@ -1,4 +1,7 @@
-/** The requests of which locks consist. The client sends them to a consistent bucket, the command line over HTTP. */
+/**
+ * The requests on keys from which locks are built. The client sends them through a strongly consistent bucket, and the
+ * command line sends them over HTTP.
+ */
 import { MERGE_PATCH_TYPE } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
@@ -6,25 +9,34 @@ import { ConditionFailedError, KvorumError, type KvorumErrorCode } from "../erro
 import { isPassing, NodeEndedError } from "../base/retryable.js";
 import { textOf } from "../base/primitives.js";
 
-/** The consistent bucket of locks that name none. */
+/** The strongly consistent bucket that holds locks by default. */
 export const LOCKS_BUCKET = "_locks";
 
 const FINAL: readonly KvorumErrorCode[] = ["unauthorized", "forbidden", "cluster-changed"];
 
-/** `holder` is a lock's value: random, and different each time the lock is taken. */
+/**
+ * Reads and writes the keys that represent locks. The value of such a key is its `holder`: a random ID that is new each
+ * time the lock is acquired.
+ */
 export interface LockKeys {
   /** Aborted when no more requests can be sent. */
   readonly closed: AbortSignal;
   get(name: string, signal?: AbortSignal): Promise<Found | undefined>;
-  /** Writes if the key has this version, or without one if it is absent. Resolves with the new version, or undefined if the condition has failed. */
+  /**
+   * Writes `holder` if the key has the version `write.ifVersion`. If that is undefined, it writes only if the key has
+   * no value. Resolves with the new version, or with undefined if the condition has failed.
+   */
   put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
   /** Applies a JSON merge patch, and resolves with the new value. `ttl` is in seconds. */
   patch(name: string, json: string, ttl: number): Promise<Found>;
-  /** False if the key has another version. */
+  /** Deletes the key if it has the version `ifVersion`, and resolves with whether it did. */
   delete(name: string, ifVersion: string): Promise<boolean>;
   /** Whether a request that has failed with this error may succeed later. */
   isPassing(error: unknown): boolean;
-  /** Whether no later renewal can succeed either. That is true of few errors that do not pass: a full disk, for one, may be freed in time. */
+  /**
+   * Whether an error of a renewal means that no later renewal can succeed, as with a revoked token. This is true of
+   * only a few of the errors that `isPassing` excludes. A full disk, for example, may be freed before the lock expires.
+   */
   isFinal(error: unknown): boolean;
 }
 
@@ -35,13 +47,16 @@ export interface Found {
 
 export interface LockWrite {
   readonly ifVersion: string | undefined;
-  /** Seconds. */
+  /** The time to live of the lock's key, in seconds. */
   readonly ttl: number;
-  /** Milliseconds. */
+  /** The timeout of the request, in milliseconds. */
   readonly timeout?: number;
 }
 
-/** The values are bytes, because a program that locks over HTTP may store anything. */
+/**
+ * Implements `LockKeys` on a strongly consistent bucket. The bucket's values are raw bytes, because a program that
+ * takes the same locks over HTTP may store anything in them.
+ */
 export function lockKeysIn(bucket: ConsistentBucket<Uint8Array>): LockKeys {
   const { registers } = bucket;
   return {

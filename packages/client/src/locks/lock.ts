@@ -8,23 +8,32 @@ import { unref, type Timer } from "../waits/keep-alive.js";
 import { Age } from "../waits/time.js";
 import type { LockKeys } from "./lock-keys.js";
 
-/** @internal The write that has taken or renewed a lock. */
+/** @internal A holder's lease on a lock: the result of the write that last acquired or renewed it. */
 export interface Lease {
   readonly locks: LockKeys;
   readonly name: string;
   readonly holder: string;
   readonly ttl: number;
   readonly version: string;
-  /** Since the write began. The cluster counts the TTL from a later moment. */
+  /**
+   * The time since that write was started. The cluster counts the TTL from a later moment, so this errs on the safe
+   * side.
+   */
   readonly age: Age;
 }
 
-/** The parts of the TTL after which a lock is renewed, a failed renewal is repeated, and the holder stops relying on the lock. */
+/**
+ * The fraction of the TTL after which a lock is renewed. `RETRY` is the fraction after which a failed renewal is
+ * retried, and `LAPSE` the one after which the holder treats the lock as lost.
+ */
 const RENEW = 0.3;
 const RETRY = 0.05;
 const LAPSE = 0.9;
 const RENEWAL_TIMEOUT_MAX_MS = 5_000;
-/** Timers stand still while a laptop sleeps, so the holder looks at its lease at least this often. */
+/**
+ * How often the holder checks, at least, whether its lease has expired. One long timer would not do, because timers
+ * stand still while a laptop sleeps.
+ */
 const LAPSE_LOOK_MS = 1_000;
 
 /** @internal How long the holder may still rely on a lease, in milliseconds. */
@@ -39,8 +48,9 @@ export class Lock implements AsyncDisposable {
 
   readonly name: string;
   /**
-   * The fencing token. It is greater than that of each earlier holder, when they are compared as strings. Send it with every change that the lock
-   * protects, and let the receiver refuse a token below the greatest that it has seen: a holder that was paused may not know yet that it lost the lock.
+   * The fencing token. It is greater than that of every earlier holder, when they are compared as strings. Send it with
+   * every change that the lock protects, and let the receiver reject a token below the greatest that it has seen. A
+   * holder that was paused may not know yet that it has lost the lock.
    */
   readonly token: string;
   readonly #lost = new AbortController();
@@ -62,14 +72,20 @@ export class Lock implements AsyncDisposable {
     this.#forgetClient = onEnd({ closed: lease.locks.closed }, () => this.#lose("the client was closed"));
   }
 
-  /** Aborted when the lock is lost, with a KvorumError `lock-lost`: it could not be renewed in time, its key was changed, or a renewal was
-   * refused for good, as with a revoked token (then that error is the `cause`). A release does not abort it. */
+  /**
+   * Aborted when the lock is lost, with a KvorumError `lock-lost`. That happens if the lock could not be renewed in
+   * time, if its key was changed, or if a renewal failed permanently, as with a revoked token (that error is then the
+   * `cause`). Releasing the lock does not abort the signal.
+   */
   get signal(): AbortSignal {
     this.#noteLapse();
     return this.#lost.signal;
   }
 
-  /** Frees the lock, unless another holder has it by now. If this fails, the lock is free when its TTL is over. */
+  /**
+   * Releases the lock, unless another holder has it by now. If this fails, the lock becomes free when its TTL has
+   * passed.
+   */
   release(): Promise<void> {
     this.#noteLapse();
     this.#stop();
@@ -84,7 +100,8 @@ export class Lock implements AsyncDisposable {
     await this.#renewing;
     const { locks, name } = this.#lease;
     const released = this.#whileOwn((ifVersion) => locks.delete(name, ifVersion));
-    // The program has been told of the loss already, and the cause is likely to be the same.
+    // If the lock was already lost, ignore a failure to release it. The program knows of the loss through `signal`, and
+    // the cause is probably the same.
     await (this.signal.aborted ? released.catch(() => {}) : released);
   }
 
@@ -101,7 +118,8 @@ export class Lock implements AsyncDisposable {
   }
 
   #renewAfter(ms: number): void {
-    // Not within the timer: a test's fake time may be in the middle of a leap, at whose end the lock has lapsed.
+    // Renew in a microtask, and not inside the timer's callback. A test's fake timers may be in the middle of a long
+    // jump, at whose end the lock should have expired.
     const renew = (): void => void (this.#renewing = Promise.resolve().then(() => this.#renew()));
     this.#renewal = unref(setTimeout(renew, Math.max(0, ms)));
   }
@@ -128,7 +146,11 @@ export class Lock implements AsyncDisposable {
     }
   }
 
-  /** Runs a conditional write. A renewal whose answer was lost has changed the version, so the holder's name decides. False if the lock is not ours. */
+  /**
+   * Runs `write`, a conditional write of the lock's key, and returns false if this holder no longer has the lock. A
+   * renewal whose response was lost may have changed the version. So if the condition fails, this reads the key, and
+   * retries with the current version if the value is still this holder's ID.
+   */
   async #whileOwn(write: (ifVersion: string) => Promise<boolean>): Promise<boolean> {
     const { locks, name, holder } = this.#lease;
     let { version } = this.#lease;
@@ -140,14 +162,18 @@ export class Lock implements AsyncDisposable {
     return true;
   }
 
-  /** After a pause of the process, the program may use the lock before the timer fires. */
+  /**
+   * Marks the lock as lost if its lease has expired. Methods call this first, because after a pause of the process, the
+   * program may use the lock before the timer fires.
+   */
   #noteLapse(): void {
     if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
   }
 
   #lose(why = `it was not renewed in time${this.#trouble}`, cause?: unknown): void {
     this.#stop();
-    // Each call that the signal aborts rejects with this one error. So it must name none of them, and a write among them may have taken effect.
+    // Every call that uses the lock's signal rejects with this same error. So the message must not name any one call's
+    // key, and the `effect` is "unknown", because one of those calls may be a write that has taken effect.
     const reason = new KvorumError("lock-lost", why, { effect: "unknown", cause });
     this.#lost.abort(errorAt(`the lock ${this.name} is lost`, reason));
   }

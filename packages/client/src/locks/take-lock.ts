@@ -10,30 +10,45 @@ import { leftOf, Lock } from "./lock.js";
 import { Waiter } from "./waiter.js";
 
 export interface LockOptions {
-  /** Seconds after which the lock of a holder that has died is free: a whole number from 1 to 86,400, by default 30. A living holder renews it. */
+  /**
+   * Seconds after which the lock becomes free if its holder has died: a whole number from 1 to 86,400, by default 30.
+   * While the holder is alive, it renews the lock.
+   */
   readonly ttl?: Duration | undefined;
-  /** The consistent bucket of the lock; by default `_locks`. */
+  /** The strongly consistent bucket that stores the lock. Default: `_locks`. */
   readonly bucket?: string | undefined;
-  /** Ends the wait for the lock. It does not concern a lock that was taken. */
+  /** Aborts the wait for the lock. It has no effect once the lock is acquired. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface LockWaitOptions extends LockOptions {
-  /** Milliseconds to wait for the lock; by default without end. The last try gets up to 250 ms more. With 0 there is one try, as in `tryLock`. */
+  /**
+   * Milliseconds to wait for the lock; by default there is no limit. The last attempt may take up to 250 ms longer.
+   * With 0 there is one attempt, as in `tryLock`.
+   */
   readonly timeout?: Duration | undefined;
 }
 
 const TTL_DEFAULT_SECONDS = 30;
-/** How long the last try may outlast the timeout. A program that ended during its write would leave the lock taken for a whole TTL. */
+/**
+ * How long the last attempt to acquire a lock may run beyond the timeout. If the program gave up and exited during that
+ * attempt's write, the lock could stay taken for a whole TTL.
+ */
 export const LOCK_GRACE_MS = 250;
-/** If the last try has had no answer for longer, the error blames the silence, and not what the try before has met. */
+/**
+ * Decides which error a timeout reports. If the last attempt has been pending for longer than this, the error says that
+ * there was no response. Otherwise it gives the reason for which the previous attempt failed, such as another holder.
+ */
 const OBSTACLE_FRESH_MS = 1_000;
-/** A timer with a longer delay fires at once. */
+/** The longest delay that `setTimeout` supports. A timer with a longer one fires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
- * Undefined if another holder has the lock. With a `waiter`, also if another one is next.
- * A write that is answered too late to rely on is repeated until the wait ends, and at least for the time of one request.
+ * Tries to acquire a lock. Returns undefined if another holder has it. With a `waiter`, it also returns undefined if
+ * another waiter is ahead in the lock's queue.
+ *
+ * If the write succeeds so late that its lease has nearly expired, the lock is released and acquired again. That is
+ * repeated until the waiter's deadline, and at least for one default request timeout.
  */
 export async function tryLock(
   locks: LockKeys,
@@ -51,14 +66,15 @@ export async function tryLock(
   const { unanswered = new Set<string>(), endMs = 0 } = waiter ?? {};
   const lastMs = Math.max(endMs, performance.now() + sharedLimits.requestTimeoutMs);
   for (;;) {
-    // A read costs less than a write that fails.
+    // Read first, because a read costs less than a conditional write that fails.
     const found = await (waiter?.look(signal) ?? locks.get(name, signal));
     if (found === "promised" || (found !== undefined && !unanswered.has(found.holder))) return undefined;
     signal?.throwIfAborted();
     const holder = randomUUID();
     const age = new Age();
     unanswered.add(holder);
-    // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
+    // `signal` does not abort this write. An abandoned write could still succeed, and would then hold the lock for its
+    // whole TTL.
     const version = await locks.put(name, holder, { ifVersion: found?.version, ttl });
     unanswered.delete(holder);
     if (version === undefined) return undefined;
@@ -75,7 +91,7 @@ export async function tryLock(
   }
 }
 
-/** The time is over, and the lock was last seen with another holder. */
+/** The wait for a lock has timed out, and another holder had the lock at the last attempt. */
 export class LockHeldError extends TimeoutError {
   constructor(timeoutMs: number) {
     super(`another holder still had the lock after ${timeoutMs} ms`, timeoutMs);
@@ -101,7 +117,7 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
 
 async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: LockOptions): Promise<Lock> {
   const { locks, name, endMs, unanswered } = waiter;
-  /** Why the last try has not taken the lock; undefined during the first. */
+  /** Why the last attempt has not acquired the lock. It is undefined during the first attempt. */
   let obstacle: unknown;
   const tryInTime = (): Promise<Lock | undefined> =>
     new Promise((resolve, reject) => {
@@ -111,7 +127,8 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
         const isRecent = performance.now() - begunMs < OBSTACLE_FRESH_MS;
         if (unanswered.size > 0) reject(new TimeoutError("write", timeout, { effect: "unknown" }));
         else reject((isRecent ? obstacle : undefined) ?? new TimeoutError("read", timeout));
-        // The try goes on without its caller, to free the lock if its write takes it.
+        // The attempt continues in the background. If its write still acquires the lock, it sees this abort and
+        // releases the lock.
         over.abort();
       };
       const leftMs = Math.min(endMs + LOCK_GRACE_MS - begunMs, TIMER_MAX_MS);
@@ -130,7 +147,8 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
       if (lock !== undefined) return lock;
       obstacle = new LockHeldError(timeout);
     } catch (error) {
-      // Only the first try fails at once. A program that waits for a holder must outlast the outages that the holder does.
+      // A temporary error ends the wait only in the first attempt. After that the program is waiting for a holder, and
+      // must survive the same outages that the holder survives.
       if (obstacle === undefined || !locks.isPassing(error)) throw error;
       obstacle = error;
     }

@@ -1,48 +1,74 @@
 /**
- * Serves the programs that wait for a lock in the order of their arrival. A holder that takes the lock again at once is quicker than any waiter. So
- * waiters enter their names in a second key, the lock's *queue*, and leave the free lock to the first. No guarantee depends on the queue, so its
- * errors are ignored.
+ * Gives a lock to the waiting programs in the order of their arrival. Without this, a holder that releases the lock and
+ * acquires it again at once would always beat the waiters, which poll. So waiters enter their IDs in a second key, the
+ * lock's *queue*, and leave a free lock to the first in the queue. Mutual exclusion does not depend on the queue, so
+ * errors of its requests are ignored.
  */
 import { hashOfText } from "../base/primitives.js";
 import { timeOutAfter } from "../waits/time.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 
-/** A waiter asks again after a random pause, which lies between these. */
+/** A waiter polls the lock with random pauses, whose upper bound grows from this to `PAUSE_MAX_MS`. */
 const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
-/** The pause is a share of the time that the waiters ahead are likely to take, and of the time for which the queue has stood still. */
+/**
+ * The pause between polls includes this fraction of the time that the waiters ahead are expected to take. It also
+ * includes `STILL_SHARE` of the time for which the queue has not moved.
+ */
 const EXPECTED_SHARE = 0.35;
 const STILL_SHARE = 0.2;
-/** Shorter waits are not worth the writes of a new queue. */
+/**
+ * A waiter creates a queue only after it has waited for this long, because a shorter wait is not worth the writes. A
+ * queue that has moved within this time counts as moving.
+ */
 const SHORT_WAIT_MS = 100;
 const QUEUE_TTL_SECONDS = 60;
-/** How long a request for the queue may delay the program. The queue has other owners than the lock, which may be down. */
+/**
+ * The longest that a waiter waits for a request on the queue's key. That key has other owners than the lock, and they
+ * may be down.
+ */
 const QUEUE_PATIENCE_MS = 100;
 
-/** A waiter's name and its ticket. The queue is a JSON object of these. */
+/**
+ * A waiter's ID and its ticket, a number that gives its position. The queue is stored as a JSON object that maps IDs to
+ * tickets.
+ */
 type QueuedWaiter = readonly [id: string, ticket: number];
 
 export class Waiter {
-  /** The holders of earlier tries whose write has failed, and may still have taken the lock. */
+  /**
+   * The holder IDs of this waiter's attempts whose write is pending or has ended with an error. Such a write may still
+   * have acquired the lock, so a lock with one of these IDs is this waiter's own.
+   */
   readonly unanswered = new Set<string>();
   readonly #key: string;
   readonly #id = Math.random().toString(36).slice(2, 12);
-  /** Above all that were in the queue when it first joined. It keeps it, and so its place, if its entry expires or is removed. */
+  /**
+   * This waiter's position number: one more than the highest in the queue when it first joined. If its entry expires or
+   * is removed, it joins again with the same ticket, and so keeps its position.
+   */
   #ticket: number | undefined;
   #isListed = false;
-  /** The waiters before it, the first one first. */
+  /** The waiters ahead of this one, starting with the head of the queue. */
   #ahead: readonly QueuedWaiter[] = [];
-  /** When it last moved up, or else when it began. */
+  /** When the waiter at the head of the queue last changed, or else when this waiter began to wait. */
   #movedMs = performance.now();
-  /** How long a place is likely to take. It rises slowly: after one long hold, all would else sleep through their turns. */
+  /**
+   * The estimated time for the queue to advance by one position. It at most doubles with each observation. Otherwise,
+   * after one long hold, all waiters would pause for so long that they are late for their turn.
+   */
   #placeMs = 2 * PAUSE_FIRST_MS;
-  /** For about how long it has left the lock free for the same first waiter. Calls that ignore the queue may have held it in between. */
+  /**
+   * For about how long this waiter has seen the lock free, while the same other waiter was at the head of the queue.
+   * That suggests that the other waiter is dead. Calls that ignore the queue, such as `tryLock`, may have held the lock
+   * between two polls.
+   */
   #idleMs = 0;
   #lookedMs = 0;
-  /** Whether it has seen the lock held, or the queue move. */
+  /** Whether this waiter has ever seen the lock held, or the queue advance. If not, the waiters ahead may be dead. */
   #hasSeenLife = false;
   #hasTried = false;
-  /** The running request for the queue. It never rejects. */
+  /** The pending request on the queue's key, if any. This promise never rejects. */
   #request: Promise<void> | undefined;
 
   constructor(
@@ -50,7 +76,8 @@ export class Waiter {
     readonly name: string,
     readonly endMs: number,
   ) {
-    // A hash, because the lock's name may be as long as a key can be.
+    // The queue's key contains a hash of the lock's name, because the name itself may already have the maximum length
+    // of a key.
     this.#key = `_queue/${hashOfText(String(name))}`;
   }
 
@@ -61,13 +88,17 @@ export class Waiter {
     return (longestMs * (1 + Math.random())) / 2;
   }
 
-  /** Reads the queue and the lock. `promised`: it is another waiter's turn. */
+  /**
+   * Polls the queue and the lock, and joins the queue if this waiter has to wait. Returns the lock's value if it is
+   * held, `"promised"` if another waiter goes first, and undefined if this waiter may try to acquire the lock.
+   */
   async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
     const read = this.#ask(() => this.locks.get(this.#key, signal));
     if (this.#ahead.length > 0) {
       await atMost(QUEUE_PATIENCE_MS, read);
       signal?.throwIfAborted();
-      // While the queue moves, the lock concerns only the first. Reads of a whole crowd would slow its holder.
+      // While the queue is advancing, only the waiter at its head reads the lock. Reads by all waiters would slow down
+      // the holder's requests.
       if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS && !this.#isLastTry) return this.#wait("promised");
     }
     const found = await this.locks.get(this.name, signal);
@@ -79,22 +110,28 @@ export class Waiter {
     this.#lookedMs = nowMs;
     if (this.#isLastTry) return found;
     if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
-    // It may find the lock free each time, and each time another one is quicker.
+    // Join the queue from the second attempt on. Otherwise this waiter might always find the lock free, and always lose
+    // the race to acquire it.
     if (this.#hasTried) this.#join();
     this.#hasTried = true;
     return undefined;
   }
 
   /**
-   * After it has taken the lock: also removes the waiters that it has passed, if they seem dead. The living ones among them join again. A short
-   * timeout allows only a guess, but without one each such call would wait in vain. Never rejects.
+   * Removes this waiter from the queue after it has acquired the lock. It also removes the waiters that it has
+   * overtaken, if they seem dead; any that are alive join again. After a short timeout, that can only be a guess. But
+   * without the guess, the dead entries would stay, and every call with a short timeout would wait for them in vain.
+   * Never rejects.
    */
   leave(): Promise<void> {
     const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
     return this.#remove([this.#id, ...(seemDead ? this.#ahead.map(([id]) => id) : [])]);
   }
 
-  /** A program that gives up may end at once, before its entry is removed. So this waits briefly, until `lastMs` at most. */
+  /**
+   * Removes this waiter from the queue after it has failed to acquire the lock. The program may exit right afterwards,
+   * so this waits briefly for the removal, until `lastMs` at the latest.
+   */
   giveUp(lastMs: number): Promise<void> {
     return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.#remove([this.#id]));
   }
@@ -106,11 +143,14 @@ export class Waiter {
       const left = await this.#patch(Object.fromEntries(ids.map((id) => [id, null])));
       if (entriesIn(left).length === 0) await this.locks.delete(this.#key, left.version);
     } catch {
-      // The next waiter removes the entries, or else they expire.
+      // Ignore the error. The next waiter removes the stale entries, or else they expire with the queue.
     }
   }
 
-  /** The last try takes a free lock, as `tryLock` does. */
+  /**
+   * Whether the deadline is so near that this is the last attempt. That attempt ignores the queue, and takes the lock
+   * if it is free, as `tryLock` does.
+   */
   get #isLastTry(): boolean {
     return performance.now() + PAUSE_FIRST_MS >= this.endMs;
   }
@@ -134,7 +174,10 @@ export class Waiter {
     return this.locks.patch(this.#key, JSON.stringify(entries), QUEUE_TTL_SECONDS);
   }
 
-  /** One request at a time, so that they do not pile up while the queue's owners are silent. */
+  /**
+   * Sends a request on the queue's key, and updates this waiter's view from the response. If one is already pending, it
+   * returns that instead, so that requests do not pile up while the key's owners are down.
+   */
   #ask(request: () => Promise<Found | undefined>): Promise<void> {
     return (this.#request ??= request()
       .then((queue) => this.#see(entriesIn(queue)))
@@ -158,19 +201,27 @@ export class Waiter {
 }
 
 /**
- * How long the lock must lie free before so many waiters ahead are taken for dead. The first may need a whole pause to notice it, and this waiter
- * may count a pause too much. The second and third in the queue get the same lead over those behind them, so that the order survives two deaths.
+ * How long the lock must stay free before a waiter assumes that the `ahead` waiters before it are dead, and takes the
+ * lock. The head of the queue may need a whole polling pause to notice the free lock, and this waiter may overestimate
+ * the time by another pause. The second and third in the queue get the same head start over those behind them, so the
+ * order survives two dead waiters.
  */
 function patienceMsAt(ahead: number): number {
   return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));
 }
 
-/** Waiters that join at the same time may draw the same ticket. */
+/**
+ * Orders waiters by their tickets, and then by their IDs, because waiters that join concurrently may take the same
+ * ticket.
+ */
 function compareEntries([a, aTicket]: QueuedWaiter, [b, bTicket]: QueuedWaiter): number {
   return aTicket - bTicket || Number(a > b) - Number(a < b);
 }
 
-/** @throws if the key holds no JSON. */
+/**
+ * Parses the value of a queue's key into its waiters.
+ * @throws if the value is not JSON.
+ */
 function entriesIn(queue: Found | undefined): QueuedWaiter[] {
   const entries = Object.entries(JSON.parse(queue?.holder ?? "{}") as object);
   return entries.filter(([, ticket]) => Number.isSafeInteger(ticket));

@@ -1,6 +1,9 @@
-/** Any value as text, where Node's `inspect` is missing. Values that a program can tell apart by their contents get different texts. */
+/**
+ * Prints any value as text, in runtimes that lack Node's `inspect`. Values with different contents get different texts,
+ * so the text can be used to compare them.
+ */
 
-/** `around`: the objects that contain `value`. */
+/** Prints `value` with all its contents. `around` lists the objects that contain it, in order to detect cycles. */
 export function inFull(value: unknown, around: readonly object[] = []): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;
@@ -14,13 +17,17 @@ export function inFull(value: unknown, around: readonly object[] = []): string {
   return `${kind === "Object" ? "" : `${kind} `}{ ${parts.join(", ")} }`;
 }
 
-/** What an object keeps outside of its fields. */
+/**
+ * Returns the contents of an object that are not in its enumerable fields, such as the entries of a `Map` or the time
+ * of a `Date`.
+ */
 function contentsOf(value: object): unknown[] {
   if (value instanceof Date) return [value.getTime()];
   if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
   if (ArrayBuffer.isView(value)) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)];
   if (value instanceof Map || value instanceof Set) return [...value];
-  // Such as a URL, a regular expression or an error.
+  // Some objects show their contents only through their own `toString`, such as a URL, a regular expression or an
+  // error.
   const { toString } = value as { readonly toString?: unknown };
   return typeof toString === "function" && toString !== Object.prototype.toString ? [toString.call(value)] : [];
 }

@@ -1,4 +1,7 @@
-/** What a browser knows of the network, and of when the user comes back. Other runtimes count as always online. */
+/**
+ * The browser's events and flags for being online, and for the tab being shown again. Other runtimes count as always
+ * online.
+ */
 
 type Target = Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
 
@@ -7,7 +10,10 @@ const scope = globalThis as Target & {
   readonly document?: Target & { readonly visibilityState?: string };
 };
 
-/** Only a hint: a node on the same machine can be reached all the same. */
+/**
+ * Whether the browser reports that it is offline. This is only a hint, because a node on the same machine is still
+ * reachable.
+ */
 export function isOffline(): boolean {
   return scope.navigator?.onLine === false;
 }
@@ -15,7 +21,8 @@ export function isOffline(): boolean {
 /** Calls `listener` when the network returns or the tab is shown, until the returned function is called. */
 export function onReturn(listener: (what: "network" | "tab") => void): () => void {
   const { document, navigator } = scope;
-  // Edge workers have the global functions too, for their requests.
+  // Listen for `online` only where `navigator.onLine` exists. Edge workers have a global `addEventListener` too, but it
+  // is for their incoming requests.
   const window = navigator?.onLine === undefined ? undefined : scope;
   const online = (): void => listener("network");
   const shown = (): void => {

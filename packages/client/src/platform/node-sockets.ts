@@ -14,17 +14,23 @@ interface Ws {
   ) => StandardWebSocket & { on(event: "upgrade", listener: (response: IncomingMessage) => void): unknown };
 }
 
-/** An idle client must not keep the process alive; ClientSession does that while calls wait. So these sockets do not. */
+/**
+ * Returns a function that opens TCP or TLS sockets to peer ports. The sockets do not keep the process alive, so that an
+ * idle client lets it exit. `ClientSession` keeps it alive while calls are pending.
+ */
 export async function peerSockets(tls: TlsOptions | undefined, hasToken: boolean): Promise<OpenPeerSocket> {
   const secure = tls && secureContextOf(tls, hasToken);
   return (target) => {
     const socket = dial(target, secure).unref();
-    // Node may use another handle after connecting.
+    // Call `unref` again once the socket is connected, because Node may have switched it to another handle.
     return socket.once("connect", () => socket.unref());
   };
 }
 
-/** Prefers the package `ws`. Unlike Node's own WebSocket, it lets the process end, takes `tls`, and tells why an opening has failed. */
+/**
+ * Returns a function that opens WebSockets, with the package `ws` if that is installed. Unlike Node's own WebSocket,
+ * `ws` lets the process exit, supports the option `tls`, and reports why a connection has failed to open.
+ */
 export async function webSockets(tls: TlsOptions | undefined, hasToken: boolean): Promise<OpenWebSocket> {
   const ws = await loadWs();
   if (ws === undefined) return globalWebSockets(tls, "install the package ws (npm install ws)");
@@ -38,7 +44,8 @@ export async function webSockets(tls: TlsOptions | undefined, hasToken: boolean)
 
 async function loadWs(): Promise<Ws | undefined> {
   if ("Bun" in globalThis || "Deno" in globalThis) return undefined;
-  // A computed name, so that bundlers neither include the package nor miss it.
+  // The module's name is computed, so that bundlers neither include the optional package nor complain that it is
+  // missing.
   const name = ["w", "s"].join("");
   return import(/* webpackIgnore: true */ /* @vite-ignore */ name).catch(() => undefined) as Promise<Ws | undefined>;
 }

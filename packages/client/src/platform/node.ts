@@ -4,7 +4,7 @@
  */
 import * as crypto from "node:crypto";
 import { tracingChannel } from "node:diagnostics_channel";
-// The global `performance` is a getter, which costs as much as reading the time.
+// Import `performance`, because the global of that name is a getter, which costs as much as reading the time.
 import { performance } from "node:perf_hooks";
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 import { inspect } from "node:util";
@@ -18,7 +18,10 @@ export { storeInDirectory } from "../offline/file-store.js";
 export { peerSockets, webSockets } from "./node-sockets.js";
 export { warn } from "./node-warn.js";
 
-/** Test frameworks replace the globals, but not what a module has imported. Only the simulator and our own tests replace these. */
+/**
+ * The real clock and timers, even in a test with fake timers. Test frameworks replace the globals, but not what a
+ * module has imported. Only the simulator and Kvorum's own tests replace the fields of this object.
+ */
 export const realTime = {
   now: (): number => performance.now(),
   setTimeout,
@@ -36,7 +39,10 @@ export function nextTurn(run: () => void): void {
 /** Calls `run` when the current callback has returned, before any socket is read. */
 export const nextTick: (run: () => void) => void = process.nextTick.bind(process);
 
-/** `Buffer` writes into memory that is already allocated. `TextEncoder` allocates each time and took twice as long (measured on 1 KiB). */
+/**
+ * Encodes a text as UTF-8. It uses `Buffer`, which writes into a preallocated pool. `TextEncoder` allocates each time,
+ * and took twice as long (measured on 1 KiB).
+ */
 export function utf8(text: string): Uint8Array {
   return plain(Buffer.from(text, "utf8"));
 }
@@ -49,7 +55,10 @@ function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** V8 keeps small arrays in its heap. To ask one for its `buffer` moves it out, which costs more than a copy to here. */
+/**
+ * A scratch buffer for `base64url`. V8 stores small typed arrays inside its heap, and reading one's `buffer` property
+ * moves it out. Copying the bytes here costs less.
+ */
 const room = Buffer.alloc(256);
 
 export function base64url(bytes: Uint8Array): string {
@@ -62,14 +71,14 @@ export function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** `text` must have only the letters of base64url. Bits that fill no byte are ignored. */
+/** Decodes base64url, without validating `text`. Trailing bits that do not fill a byte are ignored. */
 export function fromBase64url(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, "base64url"));
 }
 
 /**
- * The first `length` bytes of the hash. `crypto.hash` costs a fifth of creating a hash object, and a string a third of a Buffer, whose
- * memory is outside V8's heap.
+ * Returns the first `length` bytes of the SHA-256 of `bytes`. `crypto.hash` costs a fifth of creating a hash object.
+ * Getting its result as a string costs a third of getting a Buffer, whose memory is outside V8's heap.
  */
 export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   const text = crypto.hash("sha256", bytes, "binary");
@@ -83,12 +92,13 @@ export function hmacSha256(key: string, text: string): Uint8Array {
 }
 
 /**
- * So much fits into the first page of the WebAssembly's memory, beside a hasher's state. A longer input would grow the memory, which
- * detaches its buffer. V8 then throws away all compiled code of the process that uses a typed array, and compiles it with further checks.
+ * Long inputs are hashed in pieces of this size, which fits into the first page of the WebAssembly memory together with
+ * a hasher's state. A longer input would grow that memory, which detaches its buffer. V8 then discards all compiled
+ * code in the process that uses a typed array, and recompiles it with extra checks.
  */
 const PIECE_BYTES = 60 * 1024;
 
-/** Asynchronous because it compiles the WebAssembly. */
+/** Loads the XXH64 hash function. This is asynchronous because it compiles WebAssembly. */
 export async function loadHash64(): Promise<Hash64> {
   const hashes = await xxhash();
   return (bytes, seed = 0n) => {
@@ -107,7 +117,8 @@ export function inFull(value: unknown): string {
 /** Publishes on the tracing channel with this name. */
 export function tracer<Context extends object>(name: string): Tracer<Context> {
   const channel = tracingChannel<string, Context>(name);
-  // Separate channels, because `hasSubscribers` of a whole tracing channel does not exist in all versions of Node 20.
+  // Ask the five channels separately, because `hasSubscribers` of a whole tracing channel does not exist in all
+  // versions of Node 20.
   const { start, end, asyncStart, asyncEnd, error } = channel;
   return {
     isWatched: () =>

@@ -1,6 +1,7 @@
 /**
- * The moment at which a page is hidden or unloaded. An unloading page runs microtasks, but no further task, so it gets no timer and no
- * response. A phone may end a hidden page without another event. So nothing that is to be sent may wait then (SPEC, I1490).
+ * Detects the moment at which a web page is hidden or unloaded. An unloading page still runs microtasks, but no further
+ * task, so it gets no timer and no response. A phone may also end a hidden page without another event. So at that
+ * moment, pending writes must be sent without waiting for anything (SPEC, I1490).
  */
 import { nextTurn } from "#platform";
 
@@ -10,7 +11,10 @@ const page = globalThis as Target & { readonly document?: Target & { readonly vi
 
 let mayEnd = false;
 
-/** True from the event until the next task. It is known only while {@link onPageEnd} has a listener, as that of a connected client. */
+/**
+ * Whether the page has just been hidden or is being unloaded. It is true from that event until the next task. It only
+ * works while some listener is registered with {@link onPageEnd}, as one is for every client that uses URLs.
+ */
 export function isPageEnding(): boolean {
   return mayEnd;
 }
@@ -33,7 +37,10 @@ export function onPageEnd(listener: () => void): () => void {
   };
 }
 
-/** For a request that a write can do without. Gives undefined if the page may end before the response. */
+/**
+ * Runs `ask`, an optional request that precedes a write. If the page is hidden or unloaded before the response arrives,
+ * it resolves with undefined at once, so that the write can still be sent.
+ */
 export function unlessPageEnds<T>(ask: () => Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     if (mayEnd) return resolve(undefined);

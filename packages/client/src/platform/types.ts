@@ -6,7 +6,7 @@ export type Hash64 = Primitives["hash64"];
 
 export interface Tracer<Context> {
   readonly isWatched: () => boolean;
-  /** Tells the subscribers of the start and the end of `run`. */
+  /** Runs `run`, and publishes its start and its end to the subscribers of the tracing channel. */
   readonly trace: <T>(run: () => Promise<T>, context: Context) => Promise<T>;
 }
 

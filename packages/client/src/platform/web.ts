@@ -1,4 +1,7 @@
-/** `#platform` for pages and edge workers: the exports of node.ts, which says what they do, made of standard APIs. */
+/**
+ * `#platform` for browsers and edge workers. It has the same exports as node.ts, which documents them, but implements
+ * them with standard web APIs.
+ */
 import { encodeBase64url } from "@kvorum/core/client";
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 as wholeSha256 } from "@noble/hashes/sha2.js";
@@ -11,11 +14,12 @@ import { xxh64 } from "./xxh64.js";
 
 export { encodeBase64url as base64url, inFull };
 
-// As they are before a test replaces them. Browsers refuse to run the functions as methods of another object.
+// Save the original timers before a test can replace them. Callers must take the functions out of `realTime` before
+// calling them, because browsers refuse to run them as methods of another object.
 const { performance, setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask } = globalThis;
 export const realTime = { now: (): number => performance.now(), setTimeout, clearTimeout, setInterval, clearInterval };
 
-/** Pages that were loaded without TLS have no `crypto.randomUUID`. */
+/** Generates a random UUID. `crypto.randomUUID` cannot be used, because pages that were loaded without TLS lack it. */
 export function randomUUID(): string {
   return hex(crypto.getRandomValues(new Uint8Array(16))).replace(/(.{8})(.{4}).(.{3}).(.{3})/, "$1-$2-4$3-8$4-");
 }
@@ -24,7 +28,10 @@ export function isDeepStrictEqual(a: unknown, b: unknown): boolean {
   return inFull(a) === inFull(b);
 }
 
-/** By a message, because hidden tabs delay timers by up to a minute. Cloudflare's workerd delivers messages within the same turn. */
+/**
+ * Calls `run` in a new task. It posts a message instead of setting a timer, because hidden tabs delay timers by up to a
+ * minute. Cloudflare's workerd gets a timer, because it delivers messages within the same task.
+ */
 export function nextTurn(run: () => void): void {
   if (typeof MessageChannel === "undefined" || "WebSocketPair" in globalThis) return void setTimeout(run);
   const { port1, port2 } = new MessageChannel();
@@ -59,7 +66,7 @@ export function fromBase64url(text: string): Uint8Array {
   return Uint8Array.from(atob(whole.replaceAll("-", "+").replaceAll("_", "/")), (byte) => byte.charCodeAt(0));
 }
 
-/** The browser's own SHA-256 is asynchronous, and merging is not. */
+/** Computes SHA-256 in JavaScript. The browser's own is asynchronous, and the merge needs a synchronous function. */
 export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   return wholeSha256(bytes).slice(0, length);
 }
@@ -76,7 +83,7 @@ export function warn(code: string, text: string): void {
   console.warn(`[${code}] KvorumWarning: ${text}`);
 }
 
-/** There is no `diagnostics_channel`, and so no subscriber. */
+/** Returns a tracer that does nothing, because browsers have no `diagnostics_channel`. */
 export function tracer<Context extends object>(_name: string): Tracer<Context> {
   return { isWatched: () => false, trace: (run) => run() };
 }

@@ -27,7 +27,7 @@ export function canonical(value: unknown, depth = 0): string {
       .join()}}`;
   }
   if (typeof value === "bigint") return `${value}n`;
-  // JSON writes -0 as 0, and NaN as null.
+  // Treat -0 as 0, as JSON does. But unlike JSON, keep NaN distinct from null.
   if (typeof value === "number") return Object.is(value, -0) ? "0" : String(value);
   return JSON.stringify(value) ?? "undefined";
 }

@@ -10,11 +10,14 @@ export interface Counter {
   readonly down: Readonly<Record<string, number>>;
 }
 
-/** A name for each process: if two processes counted under one name, merging would lose increments. */
+/**
+ * Returns the random name under which this process counts. It must be unique, because merging would lose increments if
+ * two processes counted under one name.
+ */
 const processName = drawnOnce();
 
 export const counter = {
-  /** The current value; 0 if the counter was never written. */
+  /** Returns the counter's current value, or 0 if the counter was never written. */
   value(of: Counter | undefined): number {
     return of === undefined ? 0 : sum(of.up) - sum(of.down);
   },
@@ -50,8 +53,8 @@ function higher(a: Tallies, b: Tallies): Tallies {
 }
 
 /**
- * Sorted, so that equal counters have equal bytes. `defineProperty` instead of assignment, so that `__proto__` works as
- * a name.
+ * Builds the object of a counter's entries. They are sorted, so that equal counters have equal bytes.
+ * `Object.fromEntries` defines fields instead of assigning them, so that `__proto__` works as a name.
  */
 function fromEntries(tallies: ReadonlyMap<string, number>): Tallies {
   return Object.fromEntries([...tallies].toSorted(([a], [b]) => (a < b ? -1 : 1)));

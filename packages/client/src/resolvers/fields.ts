@@ -1,4 +1,7 @@
-/** Merges JSON objects as `threeWay` does, but answers what that leaves open: by a function for the field, or with the newest value. */
+/**
+ * Implements `resolvers.fields()`. It merges JSON objects as `threeWay` does, but resolves the remaining conflicts
+ * itself: with the program's function for the field, or by taking the newest value.
+ */
 import { isJsonObject, withoutAnnex, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import { aidsOf } from "../codecs/merge-aids.js";
@@ -9,7 +12,7 @@ import type { Sibling } from "../results/sibling.js";
 import { same } from "./canonical.js";
 import { byAge, Undecided, type Resolver } from "./resolver.js";
 
-/** For each field: how to merge different values. */
+/** For each field, a function that merges two different values of it. */
 export type FieldRules<T> = {
   readonly [F in keyof T]?: (a: Exclude<T[F], undefined>, b: Exclude<T[F], undefined>) => T[F];
 };
@@ -21,8 +24,8 @@ export interface FieldsOptions<T> {
    */
   readonly rules?: FieldRules<T>;
   /**
-   * For such a field without a rule. `newest` (default): take the newest value; the others are lost. `refuse`: throw a
-   * ConflictError that names the fields, so that a person decides.
+   * What happens to a field in conflict that has no rule. `newest` (the default) takes the newest value, and the others
+   * are lost. `refuse` throws a ConflictError that names the fields, so that a person can resolve them.
    */
   readonly otherwise?: "newest" | "refuse";
 }
@@ -39,7 +42,9 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
       isJsonObject(draft) && (names.size === 0 || Object.keys(draft).some((name) => names.has(name)));
     const codec = Conflicted.of(siblings)?.codec;
     if (codec === undefined || aidsOf(codec).parse !== undefined) return mergeFields(siblings, fits);
-    // A program's own codec may store what it derives from a value, such as a checksum. Then only values can be merged.
+    // A program's own codec may store extra fields that it derives from the value, such as a checksum, and merging the
+    // stored JSON would make those wrong. So the decoded values are merged instead, if the stored JSON has extra fields
+    // or its merge fails.
     const addsNothing = ({ draft }: Merge): boolean => Object.keys(draft ?? {}).every((name) => names.has(name));
     try {
       return mergeFields(siblings, (merge) => fits(merge) && addsNothing(merge));
@@ -49,7 +54,10 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     }
   };
 
-  /** `fits`: whether the stored JSON is merged, rather than the decoded values. */
+  /**
+   * Merges the siblings field by field. `fits` is given the merge of the stored JSON, and says whether to use it. If
+   * not, the decoded values are merged instead.
+   */
   function mergeFields(siblings: readonly Sibling<T>[], fits: (merge: Merge) => boolean): T {
     const answered = new Map<string, OpenPath>();
     const decide = (open: OpenPath): Held | undefined => {
@@ -65,7 +73,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     const opens = [...answered.values()];
     if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
     const merged = fieldsOf(merge.value());
-    // A field's rule also gets the plain lists and texts that would merge by their items.
+    // A field's rule should also apply if several siblings have changed a text or a list without IDs in it, which the
+    // merge above combines item by item. To find those fields, merge again with such values compared as wholes.
     const sequences = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, as: withoutAnnex }).open;
     for (const [field, rule] of ruled) {
       const within = [...opens, ...sequences].filter((open) => fieldOf(open) === field);
@@ -73,7 +82,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
         const fields = fieldsOf(value);
         return fields.has(field) ? [fields.get(field)] : [];
       });
-      // The merge took the field from one sibling, so no other has changed it.
+      // Skip the rule if the field has no conflict and the merge has taken it from one sibling, because then no other
+      // sibling has changed it.
       const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
       if (values.length === 0 || (within.length === 0 && isTaken)) continue;
       merged.set(
@@ -91,17 +101,27 @@ function fieldOf({ steps: [field] }: OpenPath): string {
   return typeof field === "string" ? field : "";
 }
 
-/** Some siblings lack the field, the others agree, and it is not known whether it was added or removed. */
+/**
+ * Whether the only conflict in a top-level field is that some siblings lack it. The others agree on its value, and it
+ * is not known whether the field was added or removed.
+ */
 function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
   return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
 }
 
-/** A value goes before a removal. But a field whose changes are not known is taken whole from the newest sibling. */
+/**
+ * Chooses the newest of the conflicting values at a path. A value wins over a removal, even a newer one. The exception
+ * is a nested path of which it is not known who changed it: there the newest sibling wins even if it has nothing, so
+ * that the whole field comes from one sibling.
+ */
 function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
   return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
 }
 
-/** The siblings that may have changed a field with these open paths, the oldest first. */
+/**
+ * Returns the siblings whose values a field's rule must merge, the oldest first. If the conflict is about the whole
+ * field, those are the siblings that have its conflicting values. Otherwise they are all siblings.
+ */
 function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
   const places =
     open?.steps.length === 1 && open.order === undefined

@@ -7,13 +7,19 @@ import { Conflicted } from "../merging/conflicted.js";
 import type { Transport } from "../transports/transport.js";
 import { newest, type AnyResolver } from "./resolver.js";
 
-/** One function for all buckets, so that it can be recognised. */
+/**
+ * The resolver that keeps the newest sibling. All buckets share this one function, so that the client can recognize it
+ * by identity, and decode only the newest sibling.
+ */
 export const lastWriteWins: AnyResolver = (siblings) => {
   const versions = Conflicted.of(siblings)?.versionsOf(siblings).versions;
   return ((versions && siblings[placeOfNewest(versions)]) ?? newest(siblings)).value;
 };
 
-/** In the cluster's order, in which a touch is as old as the value that it repeats. */
+/**
+ * Returns the index of the newest version, by the same order that the cluster uses. In that order, a touch counts as
+ * old as the value that it has rewritten.
+ */
 export function placeOfNewest(versions: readonly StoredSibling[]): number {
   return versions.indexOf(versions.reduce((best, version) => (compareAge(best, version) < 0 ? version : best)));
 }
@@ -25,15 +31,20 @@ export function placeOfNewest(versions: readonly StoredSibling[]): number {
 export class LwwAdvice {
   readonly #asked = new Set<string>();
 
-  /** `transport` must not report its requests to the program, which did not make this one. */
+  /**
+   * `transport` should be one below the tracing layer, so that the program does not see a request that it has not made.
+   */
   constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
 
-  /** Gives no advice on this bucket. */
+  /** Suppresses the warning for this bucket. */
   waive(bucket: string): void {
     this.#asked.add(bucket);
   }
 
-  /** Returns at once. A question that fails is asked again at the next read. */
+  /**
+   * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. If the
+   * request fails, it is repeated at the next read.
+   */
   check(bucket: string): void {
     if (this.#asked.has(bucket)) return;
     this.#asked.add(bucket);

@@ -18,8 +18,9 @@ export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<
  */
 export interface History<T> {
   /**
-   * The value from which all siblings were made. Undefined if it is not known, if there was none, or if pairs of three or more siblings have
-   * different ones. Only JSON and text have one.
+   * The common ancestor: the value from which all siblings were made. It is undefined if it is not known, if the key
+   * had no value before, or if there are three or more siblings without a single common ancestor. Only JSON and text
+   * values have one.
    */
   readonly ancestor: { readonly value: T } | undefined;
 }

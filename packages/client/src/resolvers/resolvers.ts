@@ -14,11 +14,12 @@ export type Ordered = number | bigint | string | Date;
 
 export const resolvers = {
   /**
-   * Merges like git: each change that only one side made stays, in JSON by path and in text by lines. Where several sides changed a path, the rule of the path
-   * decides. Without one, the read rejects with a {@link ConflictError} that has the open `paths` and the rest as `merged`.
+   * Merges like git: a change that only one writer made is kept, in JSON by path and in text by line. If several
+   * writers changed the same path, the merge rule for that path applies. Without a rule, the read rejects with a
+   * {@link ConflictError}, which has the conflicts in `paths` and the rest of the value in `merged`.
    *
-   * Only values stored as JSON or text say what they changed. With `msgpack()` and other formats, rules do not apply, and each difference is open, unless the
-   * writers created the key separately.
+   * Only values that are stored as JSON or text have change records. With `msgpack()` and other formats, rules do not
+   * apply, and every difference is a conflict, unless the writers created the key independently.
    */
   threeWay(options: ThreeWayOptions = {}): AnyResolver {
     return threeWayResolver(options);
@@ -45,15 +46,19 @@ export const resolvers = {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => (isHigher(select, b, a) ? b : a));
   },
 
-  /** For {@link Counter} values: keeps all increments. It grows with each process that counts; the rule `sum` does not. */
+  /**
+   * Merges {@link Counter} values, and keeps all increments. Such a value grows with each process that counts, which a
+   * number with the merge rule `sum` does not.
+   */
   counter(): Resolver<Counter> {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => counter.merge(a, b));
   },
 
   /**
-   * Merges JSON objects as {@link threeWay} does, but decides conflicts itself: see {@link FieldsOptions}. Where it is not
-   * known who changed a field, it keeps one that only some siblings have, treats different values as a conflict, warns, and
-   * lists the paths in the result's `guessed`.
+   * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: see {@link FieldsOptions}.
+   *
+   * If it is not known who changed a field, it has to guess. It keeps a field that only some siblings have, and treats
+   * different values as a conflict. It then warns, and lists those paths in the result's `guessed`.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
     const resolve = fieldsResolver(options);

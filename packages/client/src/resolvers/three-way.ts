@@ -9,8 +9,9 @@ import type { AnyResolver } from "./resolver.js";
 
 export interface ThreeWayOptions {
   /**
-   * What happens where several versions changed a path, such as `{ "/lines/*\/qty": "max" }`. They come before the rules of the bucket, which apply without
-   * being repeated here. Give `sum` and `set` to the bucket (its option `merge`), so that all writers know them.
+   * Merge rules for paths that several writers changed, such as `{ "/lines/*\/qty": "max" }`. They take precedence over
+   * the bucket's rules, which apply without being repeated here. Put the rules `sum` and `set` on the bucket instead
+   * (its option `merge`), because all writers must know them.
    */
   readonly rules?: MergeRules | undefined;
 }

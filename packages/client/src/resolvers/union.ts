@@ -1,4 +1,4 @@
-/** Sets, kept as lists: everything that any side has. */
+/** The union of two sets that are stored as lists. */
 import { canonical, compareText } from "./canonical.js";
 
 /**

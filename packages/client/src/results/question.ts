@@ -1,31 +1,44 @@
-/** The types of what a merge could not decide, derived from the type of the value. */
+/** The types that describe the conflicts of a merge. They are derived from the type of the value. */
 
-/** A path that the merge could not decide. Its values are as they are stored: no schema has converted them. */
+/**
+ * A conflict: a path at which the merge could not choose a value. The values are as they are stored, so no schema has
+ * converted them.
+ */
 export interface UnmergedPath<Path extends string = string, Value = unknown> {
-  /** A JSON Pointer, in which an element of a list is named by its identity: `/lines/sku=pen/qty`. "" is the whole value. */
+  /**
+   * A JSON Pointer, in which an element of a list is named by its ID, as in `/lines/sku=pen/qty`. `""` is the whole
+   * value.
+   */
   readonly path: Path;
-  /** `conflict`: several siblings changed it. `unknown`: they differ, and it is not known which of them changed it. */
+  /**
+   * `conflict`: several siblings changed the path. `unknown`: the siblings differ there, and it is not known which of
+   * them changed it.
+   */
   readonly kind: "conflict" | "unknown";
-  /** What stood there before; undefined if that is not known. */
+  /**
+   * The path's value in the common ancestor, before the conflicting changes. The field is undefined if that value is
+   * not known.
+   */
   readonly ancestor: { readonly value: Value | undefined } | undefined;
-  /** The different values, the oldest first. A delete of the whole document comes before them. */
+  /** The conflicting values, the oldest first. A delete of the whole document comes before all of them. */
   readonly candidates: readonly {
-    /** Undefined if these siblings have nothing there. */
+    /** The conflicting value. It is undefined if these siblings have nothing at the path. */
     readonly value: Value;
-    /** Places in the list of the key's siblings. */
+    /** The siblings that have this value, as indexes into the list of the key's siblings. */
     readonly siblings: readonly number[];
     /** When the value was set, in milliseconds since the epoch. */
     readonly timestamp: number;
-    /** In a linked bucket: the site at which it was set. */
+    /** With cross-cluster replication: the site at which the value was set. */
     readonly site?: string;
-    /** The `name` of the client that set it, if that had one. */
+    /** The `name` of the client that set the value, if it had a name. */
     readonly writer?: string;
   }[];
 }
 
 /**
- * An open path of a `T`. Comparing `path` narrows the values of the candidates. A question about the order of a list
- * has the list's path, and lists of identities as candidates. Values more than six levels deep are `unknown`.
+ * A conflict in a value of type `T`. If you compare `path` with a literal, TypeScript narrows the type of the
+ * conflicting values. A conflict about the order of a list has the list's path, and its conflicting values are lists of
+ * element IDs. Values more than six levels deep have the type `unknown`.
  */
 export type Question<T = unknown> =
   // Without `infer`, the compiler would not take a `ConflictError<T>` for a `ConflictError<unknown>`.
@@ -36,8 +49,8 @@ export type Question<T = unknown> =
     : never;
 
 /**
- * The values that shall stand, by path; `undefined` removes what is there. Values inside lists and records are not
- * checked by the compiler, because their patterns overlap.
+ * The values that resolve conflicts, by path. `undefined` removes what is at the path. The compiler does not check
+ * values inside lists and records, because the patterns of their paths overlap.
  */
 export type Answers<T = unknown> = {
   readonly [Q in Question<T> as Q["path"]]?: Record<never, never> extends Record<Q["path"], true>
@@ -45,7 +58,7 @@ export type Answers<T = unknown> = {
     : Q["candidates"][number]["value"];
 };
 
-/** A `T` as it is stored, without its open paths. */
+/** A merged value of type `T` as it is stored, without the paths that are in conflict. */
 export type PartlyMerged<T> = [T] extends [infer U] ? Partly<U> : never;
 
 type Partly<T> = unknown extends T
@@ -62,7 +75,10 @@ type AsStored<T> = T extends Date ? T | string : T;
 
 type Order<T> = T extends readonly (infer Element)[] ? (Element extends Leaf ? never : (string | number)[]) : never;
 
-/** `Depth` has one entry for each level above, which ends the walk through a recursive type. */
+/**
+ * The union of an `UnmergedPath` for `Path` and for every path below it in `T`. `Depth` is a tuple with one element for
+ * each level above, and its length stops the recursion in a recursive type.
+ */
 type Paths<T, Path extends string, Depth extends 0[]> =
   | UnmergedPath<Path, AsStored<T> | Order<T>>
   | (unknown extends T ? UnmergedPath<`${Path}/${string}`> : Below<T, Path, Depth>);

@@ -32,7 +32,7 @@ const NO_CONTEXT = new Uint8Array(0);
 const NO_SIBLINGS: readonly never[] = [];
 const NO_QUORUM: QuorumReport = { needed: 0, received: 0, fallbacks: 0 };
 
-/** How many replies were needed and received, and how many of those came from fallbacks. */
+/** How many responses a request needed and received, and how many of those came from fallbacks. */
 export interface QuorumReport {
   readonly needed: number;
   readonly received: number;
@@ -45,7 +45,7 @@ export class RawSibling implements Sibling<Uint8Array> {
 
   constructor(readonly stored: StoredSibling) {}
 
-  /** A copy: a slice would keep the whole receive buffer in memory. */
+  /** The version's bytes. They are a copy, because a view would keep the whole receive buffer in memory. */
   get value(): Uint8Array {
     return (this.#value ??= this.stored.value.slice());
   }
@@ -106,22 +106,22 @@ export class ReadResult {
     return (this.#contextText ??= contextText(this.#answer.context));
   }
 
-  /** Of a register that has a value. */
+  /** The value's version, if the key is a register and has a value. */
   get version(): string | undefined {
     return this.#answer.version;
   }
 
-  /** The path of the request, if it was to be explained. */
+  /** The trace of the request, if it had the option `explain`. */
   get trace(): Trace | undefined {
     return this.#answer.trace;
   }
 
-  /** The bucket's rules, and what its change records keep, as the answering member knew them. */
+  /** The bucket's settings for merging, such as its merge rules, as the responding member knew them. */
   get merging(): MergeSettings {
     return mergeSettingsOf(this.#answer.merging);
   }
 
-  /** When the newest of the values was set that have expired; undefined if none has. */
+  /** If the response leaves out expired versions: the timestamp at which the newest of them was written. */
   get expiredStamp(): Stamp | undefined {
     return this.#answer.expiredStamp;
   }
@@ -133,20 +133,23 @@ export class ReadResult {
 
   /**
    * The current versions without deleted ones, sorted by dot.
-   * @throws MalformedError if the member's answer cannot be decoded.
+   * @throws MalformedError if the member's response cannot be decoded.
    */
   get siblings(): readonly RawSibling[] {
     if (!this.#isDecoded) this.#decode();
     return this.#siblings;
   }
 
-  /** The same versions, as core's merge takes them. */
+  /** The same versions as `siblings`, in the form that the core's merge takes. */
   get versions(): readonly StoredSibling[] {
     if (!this.#isDecoded) this.#decode();
     return this.#versions;
   }
 
-  /** The deletes that have raced these versions. */
+  /**
+   * The deletes that conflict with the current versions: each has removed a value that a concurrent writer had read and
+   * then updated.
+   */
   get deletes(): readonly StoredSibling[] {
     if (!this.#isDecoded) this.#decode();
     return this.#deletes;
@@ -158,17 +161,23 @@ export class ReadResult {
     return body.length > 0 && decodeState(new Reader(this.#text, body)).siblings.some(({ deleted }) => deleted);
   }
 
-  /** `merging` as the JSON that the member has sent. */
+  /** The bucket's settings for merging, as the JSON text that the member has sent. `merging` is the parsed form. */
   get settings(): string | undefined {
     return this.#answer.merging;
   }
 
-  /** The versions, the bucket's settings and `contextText`, in memory of their own: a copy in a pool would keep its whole block. */
+  /**
+   * Returns a copy that is safe to keep, with the versions, the bucket's settings and `contextText`. Its bytes get a
+   * buffer of their own, because a copy in Node's buffer pool would keep a whole block of the pool in memory.
+   */
   copy(): ReadResult {
     return ReadResult.of(this.#text, new Uint8Array(this.body), this.contextText, this.settings, this.quorum);
   }
 
-  /** A state that was kept. It has `contextText`, but no `context`. */
+  /**
+   * Builds a result from an encoded state that was cached or stored. The result has `contextText`, but its `context` is
+   * empty.
+   */
   static of(
     text: TextCodec,
     body: Uint8Array,
@@ -182,7 +191,11 @@ export class ReadResult {
     return read;
   }
 
-  /** For the state after a write with `READ_ON_REQUEST`: puts back the written `value`, if the member has left it out. */
+  /**
+   * Returns this result with `value` as the value of its only version, if that is empty. After a write of a document
+   * with `READ_ON_REQUEST`, the member may leave the written value out of its response, because the client already has
+   * it.
+   */
   withValue(value: Uint8Array): ReadResult {
     const state = this.body.length === 0 ? undefined : decodeState(new Reader(this.#text, this.body));
     const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;
@@ -197,7 +210,7 @@ export class ReadResult {
     return this.#answer.body;
   }
 
-  /** Covers every write that the read knew of, including replaced and deleted ones. */
+  /** The key's version vector. It covers every write that the read knew of, including replaced and deleted ones. */
   get vector(): VersionVector {
     if (!this.#isDecoded) this.#decode();
     return this.#vector;
@@ -208,7 +221,8 @@ export class ReadResult {
     if (body.length > 0) {
       const state = decodeState(new Reader(this.#text, body));
       this.#vector = state.vector;
-      // The member that answered has removed expired versions, so the clock of this process does not matter.
+      // The member has already removed expired versions from its response, so the clock of this process does not
+      // matter.
       this.#versions = withWriters(valued(state), this.#answer.merging);
       if (this.#versions.length < state.siblings.length)
         this.#deletes = withWriters(racedAmong(versionsOf(state)), this.#answer.merging);

@@ -1,6 +1,7 @@
 /**
- * Groups of three values on which the laws of a resolver are tried: all combinations of a few samples, a random choice of many, or
- * values of a fast-check arbitrary, which can shrink a failing case.
+ * Generates the test cases for `checkResolver`, each of which is three values. It takes all combinations if there are
+ * few samples, and a random selection if there are many. With a fast-check arbitrary, fast-check generates them, and
+ * can shrink a failing case.
  */
 import { Rng } from "@kvorum/core/client";
 
@@ -11,7 +12,10 @@ export interface CheckOptions {
   readonly seed?: number | undefined;
 }
 
-/** The part of fast-check's type that is needed to recognise an arbitrary. */
+/**
+ * A fast-check arbitrary. This declares only the part of its type that is needed to recognize one, so that fast-check
+ * need not be installed.
+ */
 export interface Arbitrary<T> {
   generate(...args: never[]): { readonly value: T };
 }
@@ -62,7 +66,8 @@ function* triplesOf<T>(samples: readonly T[], cases: number, seed: number): Gene
 }
 
 async function ofArbitrary<T>(arbitrary: Arbitrary<T>, cases: number, seed: number, judge: Judge<T>): Promise<Tried> {
-  // In a variable, or bundlers would fail in a project that uses only `openFake`.
+  // The module's name is in a variable, so that bundlers do not try to resolve it. They would fail in a project that
+  // uses only `openFake`, and has not installed fast-check.
   const name = "fast-check";
   const fc = (await import(/* @vite-ignore */ /* webpackIgnore: true */ name).catch((cause: unknown) => {
     throw new Error("fast-check is not installed: install it, or give sample values", { cause });

@@ -14,7 +14,9 @@ import { siblingOf } from "./siblings.js";
 
 export type Law = "deterministic" | "commutative" | "associative" | "idempotent" | "total";
 
-/** The number of cases in which all laws held. */
+/**
+ * The result of a successful {@link checkResolver}: how many cases were tried, and the laws that held in all of them.
+ */
 export interface CheckReport {
   readonly cases: number;
   readonly laws: readonly Law[];
@@ -26,7 +28,7 @@ export class ResolverLawError extends Error {
 
   constructor(
     readonly law: Law,
-    /** The case as readable text. */
+    /** The values for which the law does not hold, and what the resolver returned for them, as readable text. */
     readonly counterExample: string,
   ) {
     super(`this resolver is not ${law}: ${counterExample}`);
@@ -36,16 +38,18 @@ export class ResolverLawError extends Error {
 const laws: readonly Law[] = ["total", "deterministic", "commutative", "idempotent", "associative"];
 
 /**
- * Tries these laws on groups of three values, from samples or from a fast-check arbitrary (which needs fast-check installed, and shrinks
- * a counter-example):
- * - *total*: it returns a value synchronously and does not modify the siblings (leaving a conflict to a person is allowed);
+ * Tests whether a resolver obeys the laws below, on groups of three values. The values come from samples, or from a
+ * fast-check arbitrary (which needs fast-check installed, and shrinks a counter-example).
+ * - *total*: it returns a value synchronously and does not modify the siblings (leaving a conflict to a person is
+ *   allowed);
  * - *deterministic*: two calls return the same;
  * - *commutative*: the order of the siblings does not matter;
  * - *idempotent*: two equal values resolve to that value;
- * - *associative*: resolving two siblings, writing the result back and resolving it with the third gives the same as resolving all three
- * at once. The written value has the timestamp of the newest sibling it was made of.
+ * - *associative*: resolving two siblings, writing the result back and resolving it with the third gives the same as
+ *   resolving all three at once. The written value has the timestamp of the newest sibling it was made of.
  *
- * The resolver gets no ancestor for these. The first three are tried once more on two values, with the third as their ancestor.
+ * In these tests the resolver gets no common ancestor. The first three laws are then tested again on two of the values,
+ * with the third as their ancestor.
  *
  * @throws ResolverLawError with the first law that does not hold.
  */
@@ -65,7 +69,8 @@ function brokenLaw<T>(resolver: Resolver<T>, triple: readonly T[]): ResolverLawE
   const all = [breaksTotal, breaksPair, breaksTwin, breaksGroups, breaksOrder, breaksRepetition];
   const alone = firstBroken(all, resolver, siblings, { ancestor: undefined });
   if (alone !== undefined) return alone;
-  // Two equal changes of a counter must count twice, so with an ancestor the other laws need not hold.
+  // With an ancestor, test only that the resolver is total, deterministic and commutative. The other laws need not hold
+  // then: for example, two equal increments of a counter must both count.
   const value = triple[2] as T;
   const found = firstBroken([breaksTotal, breaksPair], resolver, siblings.slice(0, 2), { ancestor: { value } });
   return found && new ResolverLawError(found.law, `with the ancestor ${inFull(value)}, ${found.counterExample}`);
@@ -137,7 +142,10 @@ function breaksOrderOf<T>(
   return undefined;
 }
 
-/** A resolver may change the form of a value (for example, sort it), but resolving the result again must not change it further. */
+/**
+ * Tests idempotence on two siblings with the same value. A resolver may normalize the value, for example sort it, but
+ * resolving that result with itself must not change it further.
+ */
 function breaksTwin<T>(resolver: Resolver<T>, siblings: readonly Sibling<T>[]): ResolverLawError | undefined {
   const [a] = siblings as [Sibling<T>];
   const again = twinOf(a);

@@ -21,14 +21,20 @@ import { isTimeFaked } from "../waits/time.js";
 import { FaultyTransport, type Fault } from "./faults.js";
 import type { FakeParts } from "./memory-node.js";
 
-/** A timer may fire up to a millisecond early. */
+/**
+ * The pause between the writes of `injectConflict`, so that each sibling gets a later timestamp. It is 2, because a
+ * timer may fire up to a millisecond early.
+ */
 const SIBLING_GAP_MS = 2;
 
-/** Pass it to your program instead of the result of `connect`. */
+/** An in-memory Kvorum for tests, from `openFake`. Pass it to your program instead of the result of `connect`. */
 export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
   readonly #faults: FaultyTransport;
   readonly #parts: FakeParts;
-  /** Give it to `signGrant`. It is the same for all fakes, and its token may read, list and write in all buckets. */
+  /**
+   * The grant key to pass to `signGrant`. It is the same for all fakes, and its token may read, list and write in all
+   * buckets.
+   */
   readonly grantKey: string;
 
   /** @internal */
@@ -68,8 +74,9 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
   }
 
   /**
-   * Creates siblings, as clients do that have not read each other's writes. With an `ancestor`, that replaces what the key has, and each value is written as
-   * a change of it. Each value is newer than the one before it, unless the test has faked the time.
+   * Writes `values` as siblings of a key, as if clients had written them concurrently. With the option `ancestor`, that
+   * value first replaces the key's current versions, and each of `values` is written as a change of it. Each value gets
+   * a later timestamp than the one before, unless the test uses fake timers.
    */
   async injectConflict<T, Found extends Resolved<T> | Siblings<T>>(
     target: Bucket<T, Found> | Documents<T>,
@@ -83,15 +90,16 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
     if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });
     const context = ancestor === undefined ? null : await read();
     for (const [at, value] of values.entries()) {
-      // Siblings of the same millisecond are ordered by their dots, so the speed of the machine would decide which is the newest.
+      // Pause, so that the timestamps differ. Siblings from the same millisecond are ordered by their dots, so the
+      // speed of the machine would otherwise decide which is the newest.
       if (at > 0 && !isTimeFaked()) await new Promise((resolve) => setTimeout(resolve, SIBLING_GAP_MS));
       await bucket.put(key, value, { context });
     }
   }
 
   /**
-   * Makes the next matching request fail, or the next `times`. The client retries as usual, so the program may not notice a single
-   * failure.
+   * Makes the next request that matches `fault` fail, or as many as its field `times` says. The client retries as
+   * usual, so the program may not notice a single failure.
    */
   injectFailure(fault: Fault): void {
     this.#faults.inject(fault);
@@ -108,7 +116,7 @@ export function openFake(defaults: ClientDefaults & { readonly resolve: AnyResol
 export function openFake(defaults?: ClientDefaults): Promise<FakeKvorum>;
 export async function openFake(defaults: ClientDefaults = {}): Promise<FakeKvorum<boolean>> {
   checkOptions(taken("openFake", defaults));
-  // The node is hundreds of modules, which tests that open no fake need not load.
+  // Import the node lazily. It is hundreds of modules, which tests that open no fake need not load.
   const { startFakeNode } = await import("./memory-node.js");
   const parts = await keptAlive(startFakeNode());
   return new FakeKvorum(parts.transport, defaults, parts);

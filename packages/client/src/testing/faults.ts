@@ -39,19 +39,25 @@ const OPERATIONS: readonly FaultyOperation[] = ["get", "put", "delete", "list", 
 
 /** Selects the requests that fail, how many, and how. A field that is not set matches every request. */
 export interface Fault {
-  /** The requests of `kv.transaction` are each a `get`, and at the end a `commit`. They match if one of their keys does. A page of a range is a `list`. */
+  /**
+   * The kind of request that fails. Each read of `kv.transaction` counts as a `get`, and its final write as a `commit`;
+   * they match if any of their keys does. A page of a range counts as a `list`.
+   */
   readonly operation?: FaultyOperation;
   readonly bucket?: string;
   readonly key?: string;
   readonly sort?: string;
-  /** Number of requests that fail (default 1). Retries of the client count. */
+  /** The number of requests that fail (default 1). Each retry of the client counts as a request. */
   readonly times?: number;
   /**
-   * `lost-request`: the request never reached the cluster. `lost-answer`: the cluster carried it out, but the answer was lost. Or an
-   * error code of the cluster.
+   * How the request fails. `lost-request`: it never reaches the cluster. `lost-answer`: the cluster executes it, but
+   * the response is lost. With any other value, it fails with that error code.
    */
   readonly how: "lost-request" | "lost-answer" | Extract<KvorumErrorCode, "quorum-not-met" | "overloaded" | "timeout">;
-  /** Milliseconds until the request fails (default 0). If its own time is over first, it fails then, with a timeout. */
+  /**
+   * Milliseconds until the request fails (default 0). If the request's own timeout is shorter, it fails at that time,
+   * with a TimeoutError.
+   */
   readonly after?: number;
 }
 
@@ -71,7 +77,8 @@ export class FaultyTransport extends TransportAround {
 
   inject(fault: Fault): void {
     const { operation } = fault;
-    // The test would pass without ever meeting its failure.
+    // Warn of an unknown operation. It would match no request, so the test would pass without its failure ever
+    // happening.
     if (operation !== undefined && !OPERATIONS.includes(operation))
       warnOnce(`injectFailure() ignores the operation ${operation}`, () => `; use one of ${OPERATIONS.join(", ")}`);
     if (fault.times !== 0) this.#faults.push({ fault, left: fault.times ?? 1 });
@@ -141,7 +148,7 @@ export class FaultyTransport extends TransportAround {
     signal?.throwIfAborted();
     if (how === "lost-answer") await work();
     const writes = operation === "put" || operation === "delete" || operation === "commit";
-    // The client has stopped waiting, so it does not learn whether the request has arrived.
+    // The request times out before the injected failure, so the client cannot know whether a write has arrived.
     if (after > timeoutMs) throw errorFor("timeout", writes ? "unknown" : "none", timeoutMs);
     throw errorFor(how, writes && how !== "lost-request" && how !== "overloaded" ? "unknown" : "none", timeoutMs);
   }

@@ -1,6 +1,6 @@
 /**
- * Lets clients with grants reach a node in memory (I1286). They speak the protocol of real clients over a pair of sockets in memory,
- * so the node's own code checks each greeting and each request.
+ * Lets clients with grants connect to the fake's node (I1286). They use the real protocol over a pair of in-memory
+ * sockets, so the node's own code checks each handshake and each request.
  */
 import {
   allMessages,
@@ -24,7 +24,10 @@ import { SlabPool } from "../connection/slab-pool.js";
 
 const TOKEN_ID = "0".repeat(12);
 
-/** A constant stands in for the members' key, so that all fakes have one grant key, which a program can read at its start. */
+/**
+ * The access control settings of the fake's node. They use a constant in place of the cluster's secret key, so that all
+ * fakes have the same grant key, and a program can read it once at its start.
+ */
 export const accessOptions: NonNullable<StartOptions["access"]> = {
   isWanted: true,
   joinToken: undefined,
@@ -48,7 +51,10 @@ export function addSigner(access: Access, primitives: Primitives): Promise<strin
   );
 }
 
-/** As for a page, there is one address, and no ring. */
+/**
+ * Returns a dialer that connects to the fake's node through in-memory sockets. It acts like a connection to a URL:
+ * there is one address, and the client does not route by the ring.
+ */
 export function dialerOf(starter: Starter, { text }: Primitives): Dialer {
   const options = {
     messages: allMessages,
@@ -107,7 +113,7 @@ class MemorySocket implements FrameSocket {
     this.other.#emit("close");
   }
 
-  /** In a promise's callback, because tests may have faked `queueMicrotask`. */
+  /** Calls the listeners asynchronously. It uses a promise, because a test may have faked `queueMicrotask`. */
   #emit(event: string, chunk?: Uint8Array): void {
     void Promise.resolve().then(() => {
       this.bytesRead += chunk?.length ?? 0;

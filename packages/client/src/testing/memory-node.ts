@@ -23,7 +23,10 @@ import { accessOptions, addSigner, dialerOf } from "./memory-grants.js";
 
 const PARTITIONS = 64;
 
-/** Between two fake timers, a test framework lets only promises settle. A call that needs no more ends before the fake time moves on. */
+/**
+ * Calls `run` asynchronously, as soon as possible. Under fake timers it uses a microtask, because test frameworks run
+ * only microtasks between two fake timers. A call to the node then completes before the fake time moves on.
+ */
 function soon(run: () => void): void {
   if (isTimeFaked()) void Promise.resolve().then(run);
   else nextTurn(run);
@@ -46,7 +49,10 @@ export async function startMemoryNode(clock = clockForTests): Promise<NodeTransp
   return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
 }
 
-/** What a fake is made of. The transport has all rights, and the dialer leads to the node's check of grants. */
+/**
+ * The parts of a `FakeKvorum`. `transport` calls the node directly, with all permissions. Clients with a grant connect
+ * through `dialer`, so that the node checks their requests.
+ */
 export interface FakeParts {
   readonly transport: NodeTransport;
   readonly dialer: Dialer;
@@ -62,7 +68,7 @@ export async function startFakeNode(): Promise<FakeParts> {
   };
 }
 
-/** The node itself, for tests of the APIs. */
+/** Starts a node in memory, and returns it without a client. The tests of the server's APIs use this too. */
 export async function memoryNode(
   clock = clockForTests,
   access?: StartOptions["access"],

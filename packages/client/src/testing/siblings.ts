@@ -2,10 +2,16 @@
 import type { Sibling } from "../results/read-result.js";
 
 const WRITTEN_MS = Date.UTC(2026, 0, 1);
-/** The newest sibling is neither first nor last in the order of dots, so that a test notices a resolver that confuses the two orders. */
+/**
+ * The offsets of the siblings' timestamps. They are out of order, so that of three siblings the newest is neither the
+ * first nor the last by dot. A test then notices a resolver that confuses the order of dots with that of time.
+ */
 const AGES_MS = [2, 3, 1, 5, 4];
 
-/** One of several concurrent versions: each has its own writer and time, and none knows of the others. */
+/**
+ * Creates the sibling at index `place` of a set of concurrent versions. Each index has its own actor and timestamp, and
+ * its clock covers none of the others.
+ */
 export function siblingOf<T>(value: T, place: number): Sibling<T> {
   const actor = `0000000000${place.toString(16).padStart(2, "0")}`;
   return {
@@ -18,7 +24,7 @@ export function siblingOf<T>(value: T, place: number): Sibling<T> {
   };
 }
 
-/** Siblings for the tests of your own resolver, in the order of their dots. */
+/** Turns values into siblings, for testing your own resolver. They are sorted by dot, as a resolver gets them. */
 export function siblingsOf<T>(...values: readonly T[]): Sibling<T>[] {
   return values.map((value, place) => siblingOf(value, place));
 }

@@ -1,16 +1,20 @@
 /**
- * Whom a certificate names. A certificate for a member contains the URI `kvorum:member:NAME`, and one for a client
- * `kvorum:client:NAME`, beside the names and addresses of hosts that browsers check. So a client's certificate is no
- * member's, and no certificate of a public authority is either.
+ * Reads the role and the name from a certificate. A member's certificate contains the URI `kvorum:member:NAME`, and a
+ * client's contains `kvorum:client:NAME`, in addition to the host names and addresses that browsers check. So a
+ * client's certificate cannot pass for a member's, and neither can one from a public certificate authority.
  */
 import type { TLSSocket } from "node:tls";
 import type { Certified } from "@kvorum/core/client";
 
 const URI = /^URI:kvorum:(member|client):([A-Za-z0-9._-]{1,64})$/;
 
-/** `altNames`: the certificate's alternative names in Node's form, such as `DNS:localhost, URI:kvorum:member:n1`. */
+/**
+ * Returns the role and the names that a certificate states, or undefined if it states none or is ambiguous. `altNames`
+ * has its subject alternative names in Node's form, such as `DNS:localhost, URI:kvorum:member:n1`.
+ */
 export function namedIn(altNames: string | undefined): Certified | undefined {
-  // Node quotes names that contain special characters. Ours have none, and such a name could imitate another one.
+  // Reject any list with quotes. Node quotes names that contain special characters. Kvorum's names have none, and a
+  // quoted name could contain text that looks like a further name.
   if (altNames === undefined || altNames.includes('"')) return undefined;
   const found = altNames.split(", ").flatMap((name) => {
     const [, role, owner] = URI.exec(name) ?? [];
@@ -21,17 +25,25 @@ export function namedIn(altNames: string | undefined): Certified | undefined {
   return role !== undefined && isClear ? { role, names: found.map(({ owner }) => owner) } : undefined;
 }
 
-/** Not `instanceof`: loading `node:tls` takes longer than most programs take without it. */
+/**
+ * Whether a socket uses TLS. It avoids `instanceof TLSSocket`, because loading `node:tls` takes longer than many short
+ * programs run.
+ */
 function isSecure(socket: object): socket is TLSSocket {
   return "encrypted" in socket;
 }
 
-/** What a socket that connects emits when data can arrive at the other side. */
+/**
+ * The event that a connecting socket emits when it is ready to send data. With TLS, that is after the TLS handshake.
+ */
 export function readyEvent(socket: object): "connect" | "secureConnect" {
   return isSecure(socket) ? "secureConnect" : "connect";
 }
 
-/** Whom the other side's certificate names; undefined without TLS, or if no known authority has signed it. */
+/**
+ * Returns the role and the names in the other side's certificate. Returns undefined without TLS, or if no trusted
+ * certificate authority has signed it.
+ */
 export function certifiedBy(socket: object): Certified | undefined {
   if (!isSecure(socket) || !socket.authorized) return undefined;
   return namedIn(socket.getPeerCertificate().subjectaltname);
@@ -49,8 +61,9 @@ export function distrustOf(socket: object): string | undefined {
 }
 
 /**
- * Continues the text of an error of TLS, if its code is about a certificate's dates (I984). The time has no seconds, so that
- * repeated failures have the same text, which logs leave out.
+ * Returns advice to append to the message of a TLS error, if its `code` means that a certificate has expired or is not
+ * valid yet (I984). The advice shows this machine's time without seconds, so that repeated failures have the same text,
+ * and logs can suppress them.
  */
 export function datesAdvice(code: string | undefined): string {
   const clock = `: the clock of the machine that checked it shows ${new Date().toISOString().slice(0, 16)}Z; `;

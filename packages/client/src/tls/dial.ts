@@ -4,8 +4,9 @@ import type { SecureContext } from "node:tls";
 import { namedIn } from "./certified.js";
 
 /**
- * `secure`: the authority that has signed the certificates of members, and this side's own certificate, if it has one;
- * undefined for a connection without TLS. With it, nothing is sent before the other side has shown a member's certificate.
+ * Opens a socket to a member's peer port. `secure` has the certificate authority that signed the members' certificates,
+ * and this side's own certificate if it has one. With it, nothing is sent before the other side has shown a member's
+ * certificate. Without it, the connection has no TLS.
  */
 export function dial(target: { readonly host: string; readonly port: number }, secure?: SecureContext): Socket {
   const keepAliveInitialDelay = 10_000;
@@ -13,8 +14,8 @@ export function dial(target: { readonly host: string; readonly port: number }, s
   const socket = process.getBuiltinModule("node:tls").connect({
     ...target,
     secureContext: secure,
-    // The address says nothing about who may answer there: members move. The certificate must name a member, and the
-    // greeting then tells which one.
+    // Do not check the host name, because members can change their addresses. The certificate must only be that of some
+    // member, and Kvorum's handshake then tells which one it is.
     checkServerIdentity: (_host, { subjectaltname }) =>
       namedIn(subjectaltname)?.role === "member" ? undefined : new Error("its certificate names no member"),
   });

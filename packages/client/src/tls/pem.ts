@@ -1,17 +1,23 @@
-/** Reads certificates and keys from PEM files as editors and other tools leave them. Errors name the file and its fault. */
+/**
+ * Reads certificates and keys from PEM files. It tolerates the line endings, indentation and encodings that editors and
+ * other tools produce. Errors name the file and what is wrong with it.
+ */
 import type { KeyObject, X509Certificate } from "node:crypto";
 
 export interface PemFile {
-  /** What messages call it: a path, or the name of an option. */
+  /** How error messages refer to the file: its path, or the name of an option. */
   readonly name: string;
   readonly content: string | Uint8Array;
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?(?:-----END \1-----|(?=-----BEGIN )|$)/g;
-/** The first bytes of certificates and keys in binary form: a sequence of ASN.1. */
+/** The first byte of a certificate or key in the binary DER format: the tag of an ASN.1 sequence. */
 const DER_SEQUENCE = 0x30;
 
-/** In the order of the file; at least one. @throws Error */
+/**
+ * Parses the certificates in a PEM file, in their order.
+ * @throws Error if the file has none, or a damaged one.
+ */
 export function certificatesIn(file: PemFile): X509Certificate[] {
   const crypto = process.getBuiltinModule("node:crypto");
   return blocksOf(file, "certificate", "openssl x509 -inform der").map((block, at) => {
@@ -23,7 +29,10 @@ export function certificatesIn(file: PemFile): X509Certificate[] {
   });
 }
 
-/** @throws Error */
+/**
+ * Parses the first private key in a PEM file.
+ * @throws Error if the file has none, or if the key is encrypted or damaged.
+ */
 export function keyIn(file: PemFile): KeyObject {
   const [block = ""] = blocksOf(file, "private key", "openssl pkey -inform der");
   if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(block)) {
@@ -49,7 +58,10 @@ function blocksOf({ name, content }: PemFile, kind: string, converter: string): 
   throw new Error(isPath ? `${none}: give the file's contents, not its path` : none);
 }
 
-/** Windows PowerShell writes UTF-16. */
+/**
+ * Decodes a file as UTF-8, or as UTF-16 if it begins with that byte order mark, because Windows PowerShell writes
+ * UTF-16.
+ */
 function textOf(content: string | Uint8Array): string {
   if (typeof content === "string") return content;
   const bytes = Buffer.from(content);

@@ -1,10 +1,13 @@
-/** Makes Node's form of a client's TLS options. */
+/** Converts a client's option `tls` into Node's `SecureContext`. */
 import type { SecureContext } from "node:tls";
 import type { PemFile } from "./pem.js";
 import { checkTls } from "./tls-files.js";
 import type { TlsOptions } from "./tls-options.js";
 
-/** @throws Error if members would refuse what the options contain */
+/**
+ * Validates the certificates and the key in `options`, and builds Node's TLS context from them.
+ * @throws Error if they are damaged, or if members would reject them.
+ */
 export function secureContextOf(options: TlsOptions, hasToken: boolean): SecureContext {
   const given = (field: "cert" | "key"): PemFile | undefined => {
     const content = options[field];

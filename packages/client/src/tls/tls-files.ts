@@ -13,15 +13,18 @@ export interface TlsFiles {
 }
 
 export interface CheckedTls {
-  /** The files as plain PEM, for Node. */
+  /** The contents of the files as normalized PEM, to pass to Node's TLS functions. */
   readonly pem: { readonly ca: string; readonly cert?: string; readonly key?: string };
-  /** From this side's own certificate to its root; empty if it has none, or needs none. */
+  /**
+   * The certificate chain, from this side's own certificate to its root. It is empty if this side has no certificate,
+   * or needs none.
+   */
   readonly chain: readonly Link[];
 }
 
 export interface Link {
   readonly certificate: X509Certificate;
-  /** For messages, such as `the authority CN=Example in ca.crt`. */
+  /** How messages refer to the certificate, such as `the certificate authority CN=Example in ca.crt`. */
   readonly what: string;
   readonly endsAtMs: number;
 }
@@ -30,8 +33,10 @@ const USAGES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2
 export type Usage = keyof typeof USAGES;
 
 /**
- * `usages`: what the other side must accept the own certificate for. None for a client that proves itself with a token:
- * members ignore its certificate. @throws Error that names the file and the reason
+ * Validates a set of TLS files: that they parse, that the key matches the certificate, and that the chain is complete
+ * and valid now. `usages` lists the extended key usages that this side's certificate must allow. It is empty for a
+ * client that authenticates with a token, because members ignore that client's certificate.
+ * @throws Error that names the file and the reason
  */
 export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], nowMs: number): CheckedTls {
   const trusted = certificatesIn(ca);
@@ -57,7 +62,7 @@ export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], 
   if (usages.length === 0) return { pem, chain: [] };
   const authorities = [
     ...trusted.map((each) => linkOf(each, `the certificate authority ${oneLine(each.subject)} in ${ca.name}`)),
-    // A root counts only if it is in the file of the trusted ones.
+    // A root certificate is trusted only if it is in the `ca` file, so take only intermediates from the `cert` file.
     ...others
       .filter((each) => !isRoot(each))
       .map((each) => linkOf(each, `the intermediate ${oneLine(each.subject)} in ${cert.name}`)),
@@ -68,7 +73,8 @@ export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], 
     const problem =
       `${cert.name} does not chain to a certificate authority in ${ca.name}: its issuer ${oneLine(last.issuer)} ` +
       `is missing; append an intermediate to ${cert.name}, or a root to ${ca.name}`;
-    // Members share their authorities. Clients may have one of their own, which only the members need to know.
+    // For a member this is an error, because all members trust the same certificate authorities. A client only gets a
+    // warning: its certificate may come from a separate authority, which only the members need to know.
     if (usages.includes("serverAuth")) throw new Error(problem);
     warn("KVORUM_TLS_CHAIN", `${problem}. Members will reject it unless they trust that issuer.`);
   }
@@ -79,7 +85,11 @@ export function checkTls({ ca, cert, key }: TlsFiles, usages: readonly Usage[], 
   return { pem, chain };
 }
 
-/** Follows the issuers as far as they are known. Of several editions of one authority, a valid one that lasts longest counts. */
+/**
+ * Builds the certificate chain from `own` towards its root, as far as the issuers are among `authorities`. If an
+ * authority has several certificates, as after a renewal, it prefers one that is valid now, then a root, and then the
+ * one that expires last.
+ */
 function chainOf(own: Link, authorities: readonly Link[], nowMs: number): Link[] {
   const rank = (link: Link): number => (timeProblem(link, nowMs) === undefined ? link.endsAtMs : 0);
   const best = authorities.toSorted(
@@ -105,7 +115,7 @@ function timeProblem({ certificate, endsAtMs }: Link, nowMs: number): string | u
 }
 
 function usageProblem({ certificate }: Link, usages: readonly Usage[]): string | undefined {
-  // Node's name for the extended key usage. A certificate without one may be used for anything.
+  // Node's `keyUsage` is really the extended key usage. A certificate without that extension may be used for anything.
   const allowed = certificate.keyUsage as readonly string[] | undefined;
   const lacking = usages.filter((usage) => allowed?.includes(USAGES[usage]) === false);
   if (lacking.length === 0) return undefined;
@@ -127,5 +137,5 @@ const linkOf = (certificate: X509Certificate, what: string): Link => ({
 const pemOf = (certificates: readonly X509Certificate[]): string =>
   certificates.map((each) => each.toString().trim()).join("\n");
 
-/** Node gives no name for an empty one. */
+/** Formats a certificate's subject or issuer on one line. Node returns undefined if that name is empty. */
 const oneLine = (name: string | undefined): string => name?.replaceAll("\n", ", ") ?? "without a name";

@@ -1,10 +1,16 @@
-/** What a program needs for encrypted connections. Without types of Node.js, so that a program without them can use the client. */
+/** The type of the option `tls`. It uses no types of Node.js, so that programs compile without those. */
 
-/** All fields are PEM texts, such as the contents of the files that `kvorum certs` writes. */
+/**
+ * The certificates for encrypted connections. All fields are PEM texts, such as the contents of the files that `kvorum
+ * certs` writes.
+ */
 export interface TlsOptions {
-  /** The certificate of the authority that has signed those of the members: `ca.crt`. */
+  /** The certificate of the certificate authority that has signed the nodes' certificates: the contents of `ca.crt`. */
   readonly ca: string | Uint8Array;
-  /** This client's own certificate and its key, `tls.crt` and `tls.key`. With them it needs no token. */
+  /**
+   * This client's own certificate: the contents of `tls.crt`. With it and its `key` (`tls.key`), the client needs no
+   * token.
+   */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;
 }

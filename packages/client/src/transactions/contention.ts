@@ -1,14 +1,18 @@
 /**
- * How long a transaction that cannot reserve its keys pauses after another client has changed its keys first. The unit is the time of the lost run, so that slow runs, as on a
- * busy cluster, also become rarer. With pauses that only grow, the transactions that have lost most often would try least often, and starve. So
- * they shrink again when a part of the timeout has passed.
+ * Computes the backoff of a transaction that has lost a race against another client, and cannot reserve its keys. The
+ * pause is a multiple of the time that the failed run took, so slow runs, as on a busy cluster, are also repeated less
+ * often. If pauses only grew, the transactions that have lost most often would try least often, and starve. So the
+ * pauses shrink again as the transaction uses up its timeout.
  */
 
 const RUNS_MAX = 16;
-/** The part of its timeout after which a transaction's pauses are shortest. */
+/** The fraction of a transaction's timeout after which its pauses between runs are shortest. */
 const URGENT = 0.5;
 
-/** `losses`: how often it has lost, from 1. `ageMs`: since its first run began. */
+/**
+ * Returns the random pause before a transaction runs again. `losses` is how often it has lost a race, starting at 1.
+ * `runMs` is the duration of its last run, and `ageMs` the time since its first run began.
+ */
 export function contentionPauseMs(losses: number, runMs: number, ageMs: number, timeoutMs: number): number {
   const growing = Math.min(timeoutMs / RUNS_MAX, runMs * Math.min(2 ** losses, RUNS_MAX));
   return Math.random() * growing * Math.max(1 / RUNS_MAX, 1 - ageMs / (URGENT * timeoutMs));

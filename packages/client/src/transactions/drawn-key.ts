@@ -1,6 +1,8 @@
 /**
- * An idempotency key that the client draws for a transaction. It decides which members hold the transaction's record, and these may be down while the
- * keys' owners are up. So after a missed quorum the client draws another one, unless a request with the first may have taken effect (SPEC, I553).
+ * A random idempotency key that the client generates for a transaction. The key determines which members store the
+ * transaction record, and those may be down while the owners of the transaction's keys are up. So after
+ * `quorum-not-met` the client generates a new key, unless an attempt with the old one may have taken effect (SPEC,
+ * I553).
  */
 import { randomUUID } from "#platform";
 import { KvorumError } from "../errors.js";
@@ -9,7 +11,10 @@ export class DrawnKey {
   #key = randomUUID();
   #isFixed = false;
 
-  /** Sends one attempt. */
+  /**
+   * Calls `send` with the current idempotency key, for one attempt. If that fails, the error decides whether the next
+   * attempt gets a new key.
+   */
   async use<T>(send: (idempotencyKey: string) => Promise<T>): Promise<T> {
     try {
       return await send(this.#key);

@@ -1,21 +1,25 @@
 /**
- * Lets the transactions of one client that need the same keys take turns, first come first served. Running at once, all but one would lose again. No
- * guarantee depends on a turn, so it lapses when its holder is slow: a function that hangs delays the others only briefly.
+ * Queues the transactions of one client that use the same keys, first come first served. If they ran concurrently, all
+ * but one would have to run again. A transaction's *turn* is the time in which it is first in the queues of all its
+ * keys. No guarantee depends on this order, so a turn ends by itself after `TURN_MS`, and a function that hangs delays
+ * the others only briefly.
  */
 import { systemClock } from "../base/system-clock.js";
 
 const TURN_MS = 500;
 
 export interface KeyTurn {
-  /** Resolves when the earlier turns on these keys have ended. */
+  /**
+   * Resolves when the transactions that were queued earlier for these keys have finished, or have used up their time.
+   */
   readonly begun: Promise<void>;
   end(): void;
 }
 
 export class KeyTurns {
-  /** For each key, the end of its last turn. */
+  /** For each key, a promise that resolves when the last transaction in its queue has finished. */
   readonly #last = new Map<string, Promise<void>>();
-  /** For each key, the end of the last turn that may write it. */
+  /** For each key, a promise that resolves when the last queued transaction that may write it has finished. */
   readonly #lastWrite = new Map<string, Promise<void>>();
 
   isTaken(names: readonly string[]): boolean {
@@ -26,7 +30,10 @@ export class KeyTurns {
     return names.some((name) => this.#lastWrite.has(name));
   }
 
-  /** Queues for all keys in one step, so no two turns can wait for each other. `written`: those of them that the turn may write. */
+  /**
+   * Queues a transaction for all the keys in `names`. It does that in one step, so two transactions can never wait for
+   * each other. `written` lists the keys that the transaction may write.
+   */
   take(names: readonly string[], written = names): KeyTurn {
     let end = (): void => {};
     const given = new Promise<void>((resolve) => (end = resolve));

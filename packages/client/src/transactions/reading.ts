@@ -1,4 +1,7 @@
-/** Sends the reads of a transaction. In a bucket that was deleted they find nothing, and do not create it again (SPEC, I552). */
+/**
+ * Sends the reads of a transaction. Reads in a bucket that has been deleted find no value, and do not create the bucket
+ * again (SPEC, I552).
+ */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import { isOtherKind } from "../buckets/kinds.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
@@ -26,7 +29,8 @@ export async function sendReads(
   const deleted = await deletedAmong(new Set(operations.map(({ bucket }) => bucket)));
   const others = operations.filter(({ bucket }) => !deleted.includes(bucket));
   const answer = others.length === 0 ? undefined : await send(others);
-  // All reads must show one moment, so the buckets must still be deleted after the other reads.
+  // All reads must show the same moment, so check that the deleted buckets are still deleted after the other reads.
+  // Otherwise start over.
   if (answer !== undefined && (await deletedAmong(deleted)).length < deleted.length)
     return sendReads(operations, send, kinds, deadline);
   const hasFailed = (each: Operation): boolean =>

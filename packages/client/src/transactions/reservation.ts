@@ -1,4 +1,7 @@
-/** Keeps other writers from the keys of a read until the write that follows it, for up to a second (decision 70). */
+/**
+ * A *reservation* makes other writers of some keys wait from a client's read until its following write, for up to a
+ * second. A client that has lost a race uses one, so that its next attempt is likely to succeed (decision 70).
+ */
 import { isWrite, u32At, type Operation } from "@kvorum/core/client";
 import { sha256, utf8 } from "#platform";
 import type { TransactOptions } from "../connection/request-options.js";
@@ -7,31 +10,39 @@ import { DrawnKey } from "./drawn-key.js";
 
 export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinity" | "isNextStep">;
 
-/** By then the reservation has lapsed. */
+/** The timeout of the request that releases a reservation. After this time, the reservation has expired anyway. */
 const RELEASE_TIMEOUT_MS = 1_000;
 
 export class Reservation {
   readonly affinity: number;
   readonly #making: "make" | "remake";
   readonly #drawnKey = new DrawnKey();
-  /** One of the reads, until a write takes their keys over. */
+  /**
+   * One of the reads that made the reservation, which `release` needs. It is undefined once a write has used the
+   * reservation.
+   */
   #unused: Operation | undefined;
 
   /**
-   * `contested`: the name of the key at which the client has lost. All who lose there reserve at one member, which keeps them in line.
-   * `lost`: the reservation of the run that has lost, if it had one.
+   * `contested` is the name of the key on which the client has lost its race. It selects the coordinator, so all
+   * clients that lose on that key reserve at the same member, which queues them. `lost` is the reservation of the
+   * failed attempt, if it had one.
    */
   constructor(
     readonly transport: Transport,
     contested: string,
     lost: Reservation | undefined,
   ) {
-    // Only every other time, or a function that is too slow to win would keep the head of the line to itself.
+    // `remake` goes to the front of the member's queue. Use it only on every second attempt, or a function that is too
+    // slow to ever succeed would stay at the front, and block all others.
     this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
     this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
   }
 
-  /** The options of a request that is about to be sent: reads make the reservation, and writes use it. */
+  /**
+   * Returns the options for a request that is about to be sent. A request that only reads makes the reservation, and
+   * one that writes uses it.
+   */
   naming(operations: readonly Operation[]): Naming {
     const writes = operations.some(isWrite);
     this.#unused = writes ? undefined : operations[0];
@@ -44,8 +55,9 @@ export class Reservation {
   }
 
   /**
-   * Frees the keys if no write has followed. Any request that uses a reservation ends it, even if its condition fails.
-   * The caller does not wait for the answer: if the request is lost, the reservation lapses by itself.
+   * Frees the reserved keys if no write has used them. It sends a mere check, because any request that uses a
+   * reservation ends it, even if its condition fails. The response is not awaited: if the request is lost, the
+   * reservation expires by itself.
    */
   release(): void {
     if (this.#unused === undefined) return;

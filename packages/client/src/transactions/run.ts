@@ -1,6 +1,8 @@
 /**
- * One run of a transaction's function. It notes the version of each key that it reads, and keeps the writes for the commit. Each request for
- * further keys also checks those that were read before, so the function never sees values of different moments (SPEC, I379).
+ * One run of a transaction's function. It records the version of each key that the function reads, and buffers the
+ * writes until the commit. Each request for further keys also checks that the earlier reads are still current, so the
+ * function always sees a consistent snapshot (SPEC, I379). If they are not, the run is *outdated*, and the function
+ * must run again.
  */
 import { keyNamesProblem, sharedLimits, valueBytesOf } from "@kvorum/core/client";
 import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
@@ -26,7 +28,7 @@ type Place<T> = ConsistentBucket<T> | ConsistentItems<T>;
 /** A key, and what a read has found. */
 type Found = Names & OperationResult;
 
-/** What a value hands on to the one that replaces it. */
+/** The properties that a new value inherits from the value that it replaces. */
 interface Kept {
   readonly contentType: string;
   readonly expiry: Expiry;
@@ -36,12 +38,15 @@ export type Send = (operations: readonly Operation[]) => Promise<Transacted>;
 
 export interface RunOptions {
   readonly deadline: Deadline;
-  /** Identifies the client: each of its buckets has this signal. */
+  /** The client's `closed` signal. A bucket belongs to this client if its transport has the same signal. */
   readonly closed: AbortSignal;
   readonly send: Send;
-  /** The run adds the buckets that shall be ordered if it creates them. */
+  /** The run adds to this set the buckets that must be made ordered, if the transaction has to create them. */
   readonly ordered: Set<string>;
-  /** The run adds those of its buckets. */
+  /**
+   * The run adds to this set the declared indexes of each bucket that it uses, so that its requests can wait until
+   * those are checked.
+   */
   readonly declarations: Set<Declaration>;
 }
 
@@ -59,23 +64,35 @@ export class Run implements Transaction {
   /** The name of a key that another client has changed since this run has read it. */
   contested: string | undefined;
   readonly #options: RunOptions;
-  /** Each key that the function has named. */
+  /** Every key that the function has read, written or deleted, by its name. */
   readonly named = new Map<string, Names>();
-  /** The items with the empty sort key that the function has also named by their key alone. Both share one entry. */
+  /**
+   * The items that the function has addressed in two ways: by the key alone, and with the empty sort key. Both forms
+   * share one entry in the other maps, so `finish` validates the second form separately.
+   */
   readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
   readonly #writes = new Map<string, Promise<Operation>>();
-  /** What the last write of each key has given it; undefined after a delete. */
+  /**
+   * The content type and expiry from the function's last write of each key, which a further put inherits. The entry is
+   * undefined after a delete.
+   */
   readonly #given = new Map<string, Kept | undefined>();
-  /** What the function has last got of each key. A put is an edit of that. */
+  /** The value that `get` has last returned for each key. A put of that key is encoded as an edit of it. */
   readonly #sources = new Map<string, Source>();
-  /** Read at the same moment as `#reads`, but not asked for yet. */
+  /**
+   * The keys that `preload` has read, in case the function asks for them. They belong to the same snapshot as `#reads`,
+   * and move there when they are used.
+   */
   readonly #spare = new Map<string, Found>();
   /** Each key that the function has tried to read. */
   readonly #asked = new Map<string, Names>();
-  /** The keys for the next request. */
+  /** The keys that the function has asked for, and that the next request will read. */
   readonly #wanted = new Map<string, Names>();
-  /** Requests are sent one after the other, because each checks what the earlier ones have found. */
+  /**
+   * The last request for keys. Requests are sent one after the other, because each checks the versions that the earlier
+   * ones have read.
+   */
   #reading: Promise<void> = Promise.resolve();
   /** The calls of `get` that have not settled. */
   readonly #getting = new Set<Promise<unknown>>();
@@ -88,12 +105,18 @@ export class Run implements Transaction {
     this.#options = options;
   }
 
-  /** Whether one request is likely to hold all that this run has asked for. */
+  /**
+   * Whether the next run can probably read all of this run's keys in one request (`preload`), judging by the size of
+   * their values.
+   */
   get canBePreloaded(): boolean {
     return this.#asked.size > 0 && valueBytesOf([...this.#reads.values()]) <= sharedLimits.transactionBytesMax / 2;
   }
 
-  /** Reads at one moment what an outdated run has asked for. So a function that reads key after key is not outdated at the same place again. */
+  /**
+   * Reads, in one snapshot, all keys that the `earlier` run asked for before it had to be repeated. A function that
+   * reads one key after another then gets them without further requests, so it cannot fail again between two reads.
+   */
   async preload(earlier: Run, send: Send): Promise<void> {
     if (!earlier.canBePreloaded) return;
     const keys = [...earlier.#asked.values()];
@@ -101,7 +124,8 @@ export class Run implements Transaction {
       const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
       for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
     } catch (error) {
-      // The earlier run has not seen the sizes of all these values. The function may spread them over several requests.
+      // If the values are too large for one request, continue without them, and the function reads them in several. The
+      // earlier run had not seen the sizes of all of them.
       if (!(error instanceof KvorumError && error.code === "too-large")) throw error;
     }
   }
@@ -109,7 +133,8 @@ export class Run implements Transaction {
   get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
     const getting = this.#get(place, key, options);
     const forget = (): boolean => this.#getting.delete(getting);
-    // Reads fail together, and the function stops at the first that it awaits. The others must not end the process as unhandled rejections.
+    // Concurrent reads fail together, but the function stops at the first that it awaits. Handle the others here, or
+    // they would end the process as unhandled rejections.
     getting.then(forget, forget);
     this.#getting.add(getting);
     return getting;
@@ -128,7 +153,7 @@ export class Run implements Transaction {
   put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
     const { registers, names } = this.#name(place, key);
     const { ttl, expires } = taken("tx.put", options);
-    // A wrong expiry is refused here, where the program has given it, and not at the commit.
+    // Validate the expiry now, so that the error is thrown by the program's `put`, and not by the commit.
     expiryOf({ ttl: secondsOf(ttl), expires });
     const name = nameOf(names);
     // As in `update`, a value that the run has read or written keeps its content type and its expiry.
@@ -140,7 +165,7 @@ export class Run implements Transaction {
       registers.encoded(value, held?.version, this.#options.deadline, this.#sources.get(name)),
     );
     const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
-    // An error of the codec is thrown by `operations`.
+    // Avoid an unhandled rejection if the codec fails. `operations` awaits this promise, and throws the error then.
     write.catch(() => {});
     this.#writes.set(name, write);
     this.#given.set(name, { contentType, expiry });
@@ -154,7 +179,10 @@ export class Run implements Transaction {
     this.#sources.delete(nameOf(names));
   }
 
-  /** A function that waits for the cluster is not to blame for a timeout. */
+  /**
+   * What a timeout would be blamed on: `read` while the function is waiting for the cluster, and otherwise the function
+   * itself (`change`).
+   */
   get waitsFor(): Wait {
     return this.#isFetching ? "read" : "change";
   }
@@ -164,10 +192,14 @@ export class Run implements Transaction {
     return this.contested !== undefined;
   }
 
-  /** Sends operations whose conditions are this run's reads, and notes if one fails. */
+  /**
+   * Sends operations whose conditions say that this run's reads are still current. If a condition fails, it sets
+   * `contested`, so that the function runs again.
+   */
   async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
     const { failed, results } = await send(operations);
-    // The least, so that clients agree on it in whichever order they name their keys.
+    // If several keys have changed, take the smallest name, so that all clients choose the same key, in whichever order
+    // they use them.
     this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
     return results;
   }
@@ -185,8 +217,9 @@ export class Run implements Transaction {
   }
 
   /**
-   * Ends a run whose function has returned. Calls that follow a read which it has not awaited fail the run. They do not throw themselves: the program
-   * has dropped their promise, so that would end the process.
+   * Ends a run whose function has returned, after waiting for the reads that the function has not awaited. If code that
+   * continues after such a read uses the transaction, this throws. Those late calls do not throw themselves, because
+   * nobody awaits their promise, and an unhandled rejection would end the process.
    */
   async finish(): Promise<void> {
     this.#hasReturned = true;
@@ -196,11 +229,15 @@ export class Run implements Transaction {
     } while (this.#getting.size > 0);
     this.end();
     if (this.#isUsedLate) refuse(ENDED);
-    // Their sort key may be in no other request, and a bucket that is not ordered must refuse it (SPEC, I436).
+    // An item that was addressed both with and without the empty sort key may have been sent only without it. Send it
+    // with the sort key too, because a bucket that is not ordered must reject that (SPEC, I436).
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 
-  /** The commit: the writes, on the condition that all keys that were read are unchanged. Empty if there are no writes. */
+  /**
+   * Returns the operations of the commit: the writes, on the condition that all keys that were read are unchanged. The
+   * list is empty if there are no writes.
+   */
   async operations(): Promise<Operation[]> {
     if (this.#writes.size === 0) return [];
     const writes = await Promise.all(this.#writes.values());
@@ -249,7 +286,8 @@ export class Run implements Transaction {
     if (this.#wanted.size === 0) this.#reading = this.#reading.then(fetch, fetch);
     this.#wanted.set(name, names);
     await this.#reading.catch((error: unknown) => {
-      // The function may catch the error. The next run's preload could not.
+      // Do not preload this key in the next run. The function may catch this error, but the same error in `preload`
+      // would fail the whole transaction.
       if (!this.isOutdated) this.#asked.delete(name);
       throw error;
     });
@@ -260,7 +298,8 @@ export class Run implements Transaction {
     const wanted = [...this.#wanted.values()].filter((names) => !this.#reads.has(nameOf(names)));
     this.#wanted.clear();
     if (wanted.length === 0) return;
-    // The answer shows a later moment, at which these may have changed.
+    // Discard the preloaded values that the function has not used. This request reads a later snapshot, in which they
+    // may have changed.
     this.#spare.clear();
     const gets = wanted.map((names): Operation => ({ op: "get", ...names }));
     const sent = this.sendChecked([...gets, ...[...this.#reads.values()].map(checkOf)], this.#options.send);
@@ -272,7 +311,10 @@ export class Run implements Transaction {
   }
 }
 
-/** A codec's error does not say which of the transaction's keys it is about. */
+/**
+ * Runs `code`, a call of the codec, and adds the key's name to its ValidationError. The error would otherwise not say
+ * which of the transaction's keys it is about.
+ */
 function coded<T>(names: Names, code: () => T | Promise<T>): T | Promise<T> {
   const locate = (error: unknown): never => {
     throw error instanceof ValidationError ? errorAt(shownKey(names.bucket, names), error) : error;

@@ -1,6 +1,7 @@
 /**
- * Repeats a request for as long as its transaction has time, if other transactions have held its keys, or if it is a commit whose outcome is unknown.
- * The commit's idempotency key makes that safe (SPEC, I379).
+ * Retries one request of a transaction until the transaction's deadline, in two cases: if other transactions were
+ * holding its keys, or if it is a commit whose outcome is unknown. The commit's idempotency key makes that safe (SPEC,
+ * I379).
  */
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing, REPEAT_MAX_MS } from "../base/retryable.js";
@@ -17,7 +18,7 @@ export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wai
   for (let isFirst = true; ; isFirst = false) {
     try {
       if (!isFirst) await pause(PAUSE_MS, deadline.ends);
-      // The machine may have slept in the pause.
+      // The machine may have been suspended during the pause, for so long that a retry could apply the commit twice.
       if (isInDoubt && now() - begunMs > REPEAT_MAX_MS) throw deadline.over("write");
       return await send();
     } catch (error) {
@@ -26,7 +27,7 @@ export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wai
       const isConflict = error.code === "transaction-conflict";
       if ((isInDoubt || isConflict) && isPassing(error) && now() + 2 * PAUSE_MS < endMs) continue;
       if (!isInDoubt) throw error;
-      // A later request that has had no effect says nothing about the first.
+      // An earlier attempt may have committed, so the `effect` is "unknown", even if the last attempt has had none.
       const last = error instanceof TimeoutError ? deadline.over("write") : error;
       throw Object.defineProperty(last, "effect", { value: "unknown" });
     }

@@ -1,21 +1,24 @@
-/** What the function of `kv.transaction` works with. */
+/** The types of the `tx` object that `kv.transaction` passes to its function, and of its options. */
 import type { Duration } from "../buckets/durations.js";
 import type { CallOptions } from "../buckets/options.js";
 import type { ConsistentItems } from "../consistent/collection.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import type { Key } from "../base/key.js";
 
-/** Reads and writes of up to 100 keys in consistent buckets, or of items in their collections. It is valid until the function has ended. */
+/**
+ * Reads and writes up to 100 keys in strongly consistent buckets, or items in their collections. It is valid until the
+ * transaction's function has ended.
+ */
 export interface Transaction {
   /**
-   * The key's value, or undefined. All reads of one run show the same moment, and the transaction's own writes. Reads that begin together,
-   * as in `Promise.all`, share one request.
+   * Returns the key's value, or undefined if it has none. All reads in one run of the function see the same snapshot,
+   * plus the transaction's own writes. Reads that begin together, as in `Promise.all`, share one request.
    */
   get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
   get<T>(collection: ConsistentItems<T>, sort: string): Promise<T | undefined>;
   /**
-   * Writes the value when the function has ended. Without `ttl` and `expires`, a value that the function has read or written keeps its
-   * expiry, as in `update`, and any other gets the bucket's.
+   * Writes the value when the transaction commits. Without `ttl` and `expires`, a key that the function has already
+   * read or written keeps its expiry, as in `update`. Any other key gets the bucket's time to live.
    */
   put<T, In = never>(
     bucket: ConsistentBucket<T, In>,
@@ -29,7 +32,7 @@ export interface Transaction {
     value: NoInfer<T | In>,
     options?: TransactionPutOptions,
   ): void;
-  /** Deletes the key when the function has ended. */
+  /** Deletes the key when the transaction commits. */
   delete<T>(bucket: ConsistentBucket<T>, key: Key): void;
   delete<T>(collection: ConsistentItems<T>, sort: string): void;
 }
@@ -37,9 +40,13 @@ export interface Transaction {
 export interface TransactionPutOptions {
   /** Seconds until the value expires; 0: never. */
   readonly ttl?: Duration | undefined;
-  /** In place of `ttl`: milliseconds since the epoch. */
+  /** When the value expires, in milliseconds since the epoch. Use it in place of `ttl`. */
   readonly expires?: number | undefined;
 }
 
-/** `timeout` covers all runs of the function, and is 30,000 ms by default. Each request in it has at most the client's timeout, but is repeated if other transactions have held its keys, or if its outcome is unknown. */
+/**
+ * The options of `kv.transaction`. `timeout` covers all runs of the function, and is 30,000 ms by default. Each single
+ * request is limited by the client's timeout, but is retried if other transactions were holding its keys, or if its
+ * outcome is unknown.
+ */
 export interface TransactionOptions extends CallOptions {}

@@ -1,4 +1,7 @@
-/** Runs a transaction's function and commits its writes, again and again until no other client has come between (decision 70). */
+/**
+ * Runs a transaction's function and commits its writes, with optimistic concurrency control. If another client has
+ * changed a key that the function has read, the function runs again (decision 70).
+ */
 import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
 import { msOf } from "../buckets/durations.js";
 import { now } from "../waits/time.js";
@@ -47,7 +50,8 @@ export class Transactions {
     let losses = 0;
     const ordered = new Set<string>();
     const declarations = new Set<Declaration>();
-    // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
+    // Send all requests of this transaction to the same coordinator. Each member has to detect for itself that a
+    // proposer has died, so with one coordinator the transaction waits for that only once.
     const affinity = Math.random();
     let requests = 0;
     const sender =
@@ -60,13 +64,15 @@ export class Transactions {
           ordered,
           declarations,
         );
-    // Commits that meet at a key keep the members busy with waits and aborts. So those of one client go one after the other.
+    // Queues the commit behind this client's other transactions on the same keys, because overlapping commits would
+    // keep the members busy with waits and aborts. Returns false if one of those may write a key that this run has
+    // read, so that the function should run again instead.
     const mayCommit = async (run: Run): Promise<boolean> => {
       if (turn !== undefined) return true;
       const names = [...run.named.keys()];
       const isTaken = this.#turns.isTaken(names);
       const wouldLose = this.#turns.mayChange(run.namesRead);
-      // A run that is repeated may write other keys.
+      // If the function must run again, it may write different keys, so count all its keys as written.
       turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
       if (wouldLose) return false;
       if (isTaken) await deadline.within("turn", turn.begun);
@@ -87,10 +93,13 @@ export class Transactions {
         earlier = run;
         isWriter ||= run.namesWritten.length > 0;
         turn ??= this.#turns.take([...run.named.keys()]);
-        // Quicker writers could come between its reads and its commit for ever. A reservation makes them wait.
+        // Faster writers could change a key between this transaction's reads and its commit forever. A reservation
+        // makes them wait during the next run.
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
         reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
-        // The first loss may be to a transaction of this client, later ones are to other clients. A reservation waits at its member.
+        // The first failure may be caused by another transaction of this client, so wait for those that are queued
+        // ahead. Later failures are caused by other clients, so back off. With a reservation no pause is needed,
+        // because the member queues the next read.
         const nowMs = now();
         if (losses === 0) await deadline.within("turn", turn.begun);
         else if (reservation === undefined)
@@ -108,7 +117,7 @@ export class Transactions {
     }
   }
 
-  /** Undefined if the function must run again. */
+  /** Runs the function once, and commits its writes. Returns undefined if the function must run again. */
   async #attempt<R>(
     run: Run,
     work: Work<R>,
@@ -169,7 +178,10 @@ export class Transactions {
   }
 }
 
-/** A node names the operation that it refuses by its index, which the program has never seen. */
+/**
+ * Rewrites a node's error that begins with "operation 3", so that it names that operation's bucket and key. The program
+ * has never seen these numbers.
+ */
 function withKeyNamed(error: unknown, operations: readonly Operation[]): unknown {
   if (!(error instanceof KvorumError)) return error;
   const [start, index] = /^operation (\d+)/.exec(error.message) ?? [];

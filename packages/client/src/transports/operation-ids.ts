@@ -4,7 +4,7 @@
  */
 
 const ID_BYTES = 16;
-/** Seven bytes count more writes than a JavaScript number can. */
+/** The size of the counter in an operation ID. Seven bytes hold every integer that a JavaScript number can count to. */
 const COUNTER_BYTES = 7;
 
 /** Returns a function that gives unique ids: random bytes that are drawn once, and a counter. */

@@ -1,4 +1,7 @@
-/** An update of a value that the schema rejects. Its function gets the value as it is stored, and must return a valid one (SPEC, I1222). */
+/**
+ * Implements the update of a stored value that the schema rejects. The update's function gets the value as it is
+ * stored, without validation, and must return a valid one (SPEC, I1222).
+ */
 import { accepted, decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { hasFields, isList, member, namesIn, printOf, same } from "../codecs/edits/trees.js";
@@ -8,14 +11,21 @@ import type { Deadline } from "../waits/deadline.js";
 import { checkResult } from "./result-check.js";
 import type { Held } from "./target.js";
 
-/** The codec without its schema. It throws `refusal`, the error of a read, unless a schema may have caused that. */
+/**
+ * Returns the codec without its schema, to decode a value on which a read has failed with `refusal`. If a schema cannot
+ * have caused that error, it rethrows it.
+ */
 export function uncheckedAfter<T>(refusal: unknown, codec: Codec<T>): Codec<T> {
   const unchecked = schemaOf(codec) && aidsOf(codec).unchecked;
   if (unchecked === undefined || !(refusal instanceof ValidationError && refusal.code === "bad-value")) throw refusal;
   return unchecked as Codec<T>;
 }
 
-/** The new bytes. If the value is not even JSON, or the function throws on it, this rejects with `refusal`, which names the cause. */
+/**
+ * Runs an update's `change` function on a stored value that the schema has rejected with `refusal`, and returns the
+ * bytes to write. If the value is not even JSON, or the function throws, this rejects with `refusal`, extended by that
+ * cause.
+ */
 export async function repaired<T>(
   codec: Codec<T>,
   { bytes, contentType, version }: Held,
@@ -36,7 +46,9 @@ export async function repaired<T>(
   await checkResult(codec, undefined, undefined, next);
   const valid = await encoded(codec, next, version);
   const shown = await accepted(codec, { bytes: valid, contentType }, deadline);
-  // As in any edit, what the program cannot see or has left alone stays: it may belong to another version of the program.
+  // As in any edit, keep the stored fields that the schema hides or that the function has not changed, because another
+  // version of the program may need them. Each is restored only if the value then still reads the same through the
+  // schema.
   const exact = aidsOf(unchecked).exact as ExactFormat;
   const result = exact.decode(valid);
   const readsTheSame = async (): Promise<boolean> =>
@@ -55,15 +67,22 @@ export async function repaired<T>(
 
 type Field = readonly [owner: object, name: string, value: unknown];
 
-/** `defineProperty` lets a field be called __proto__. */
+/**
+ * Sets a field, or deletes it if the value is undefined. It uses `defineProperty`, so that a field may be called
+ * `__proto__`.
+ */
 function assign([owner, name, value]: Field): void {
   if (value === undefined) Reflect.deleteProperty(owner, name);
   else Object.defineProperty(owner, name, { value, enumerable: true, configurable: true });
 }
 
-/** The stored fields that `result` lacks or has in another form, although the function has not set them. */
+/**
+ * Lists the fields of `stored` that the schema has dropped or converted in `result`, although the update's function has
+ * not changed them in `returned`. Each comes with its stored value.
+ */
 function lostIn(result: unknown, returned: unknown, stored: unknown): Field[] {
-  // Elements may have moved, so only what the function has returned tells which is which.
+  // The function may have reordered the list, so the stored elements cannot be matched by index. Compare with the
+  // elements that the function has returned instead.
   if (isList(result) && isList(returned)) return result.flatMap((each, at) => lostIn(each, returned[at], returned[at]));
   if (!hasFields(result)) return [];
   return namesIn(stored).flatMap((name) => {

@@ -1,6 +1,6 @@
 /**
- * Refuses what an update function returns by mistake (SPEC, I1132). In `x => x.list.push(1)`, `x.n++` or `delete x.n`, the
- * expression's own result would replace the whole value.
+ * Rejects a value that an update function has returned by mistake (SPEC, I1132). For example, `x => x.list.push(1)`
+ * returns a number, which would replace the whole value. The same happens with `x => x.n++` and `x => delete x.n`.
  */
 import { equalBytes } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
@@ -10,7 +10,9 @@ import { ValidationError } from "../errors.js";
 import type { Held } from "./target.js";
 
 /**
- * `given`: what the function got, decoded from `start`. Returns a promise only for a result of another kind.
+ * Checks the `result` of an update function. `given` is the argument that the function got, decoded from the stored
+ * value `start`. The result is rejected if it is undefined, or if the function has modified its argument and then
+ * returned a different type, such as a number for an object. Only the check for that modification is asynchronous.
  * @throws ValidationError `bad-value`
  */
 export function checkResult<T>(
@@ -28,7 +30,8 @@ export function checkResult<T>(
   const got = kindOf(given);
   const returned = kindOf(result);
   if (got === returned) return undefined;
-  // Programs clear a value with null, and wrap it in a list. But those do not change it first, as `x.note = null` and `list.pop()` do.
+  // A different type can be intended: a program may clear a value with null, or wrap it in a list. But such a function
+  // does not modify its argument first, as the mistakes `x => (x.note = null)` and `list => list.pop()` do.
   return isUnchanged(codec, start, given).then((isMeant) => {
     if (!isMeant) throw refusal(`changed ${got} and returned ${returned}`);
   });
@@ -39,14 +42,19 @@ function kindOf(value: unknown): string {
   return value === null ? "null" : Array.isArray(value) ? "an array" : "an object";
 }
 
-/** False also if that cannot be told. */
+/**
+ * Whether the update function has left its argument `given` unmodified, compared with the stored bytes. Returns false
+ * if that cannot be determined.
+ */
 async function isUnchanged<T>(codec: Codec<T>, { bytes, contentType }: Held, given: T): Promise<boolean> {
   try {
-    // A schema has kept a copy of what it gave. A second run of it would draw random defaults anew.
+    // With a schema, compare with the copy that it has kept of its output. Decoding again would generate new random
+    // defaults.
     const reading = originOf(given)?.reading;
     if (reading !== undefined) return same(reading.shown, given);
     const before = await codec.decode(new Uint8Array(bytes), { contentType });
-    // Bytes also show changes of private fields. But a codec that encrypts gives other bytes each time.
+    // Compare the encoded bytes, which also reveal changes of private fields. If the codec gives different bytes each
+    // time, as one that encrypts does, compare the values instead.
     const encoded = async (value: T): Promise<Uint8Array> => new Uint8Array(await codec.encode(value));
     const old = await encoded(before);
     return equalBytes(old, await encoded(before)) ? equalBytes(old, await encoded(given)) : same(before, given);

@@ -1,4 +1,8 @@
-/** What the queue of updates needs from buckets, registers and documents. */
+/**
+ * The interfaces between the per-key queue of updates (update-line.ts) and the three kinds of keys that use it: plain
+ * eventually consistent keys, registers and documents. A *round* is one read of a key, followed by the queued updates'
+ * functions and their shared write.
+ */
 import type { PutOptions } from "../buckets/options.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
@@ -7,22 +11,22 @@ import type { WriteResult } from "../connection/request-options.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
 
-/** A value as a key holds it. */
+/** A key's value in its stored form, with its metadata. */
 export interface Held {
   readonly bytes: Uint8Array;
   readonly contentType: string;
-  /** For a document, its context. */
+  /** The version of a register. For a document or another eventually consistent key, it is the causal context. */
   readonly version: string;
   readonly expires?: number | undefined;
 }
 
-/** Gives the value that stands in for a missing one. */
+/** Returns the value that an update starts from if the key has none (the option `initial`). */
 export type Initial = () => Held | Promise<Held>;
 
-/** The new value of a key. `initial`: that from which it was made, if the key had none. */
+/** The new value of a key. If the key had no value, `initial` is the initial value from which the new one was made. */
 export type Changed = Held & { readonly initial?: Uint8Array | undefined };
 
-/** The options that give a write its expiry. With none, it gets the bucket's. */
+/** The options that set a write's expiry. If neither is given, the value gets the bucket's TTL. */
 export type Expiry = Pick<PutOptions, "ttl" | "expires">;
 
 /** The bucket of an update. */
@@ -31,56 +35,99 @@ export interface Target<T> {
   readonly transport: Transport;
   readonly codec: Codec<T>;
   readonly options: Pick<Expiry, "ttl">;
-  /** Set if the result of an update is the value that its change returned. That may be a schema's input, and must become its output. */
+  /**
+   * Set if the update's result is built from the value that its function returned, and not from the cluster's response.
+   * With a schema, that value may be in the input form, so it is decoded again to get the output form.
+   */
   readonly needsOutput?: boolean;
-  /** Set if the change is the client's own, for a patch or a touch. Its result may be of any kind. */
+  /**
+   * Set if the update's function is part of the client, which implements a patch or a touch with it. Its result is then
+   * not checked for the mistakes that programs make (result-check.ts).
+   */
   readonly isOfClient?: boolean;
   decoded(held: Held, deadline: Deadline): T | Promise<T>;
   encoded(value: T, version: string | undefined, deadline: Deadline, source?: Source): Uint8Array | Promise<Uint8Array>;
 }
 
-/** The oldest update of a round. */
+/** The update that sends the read for all updates that share it. It is the oldest of them. */
 export interface Leader {
   readonly key: Key;
-  /** How often another client has changed the key first. */
+  /** How often this update's conditional write has failed because another client changed the key first. */
   readonly losses: number;
 }
 
-/** Sends the requests of the rounds that one update leads. */
+/**
+ * Sends the read and the write for an update, and for the queued updates that share them (a *round*). Each update has
+ * one of these objects, and a round uses that of its oldest update.
+ */
 export interface Requests {
-  /** Updates share a round if these lists have the same elements. */
+  /**
+   * Whatever affects the requests, such as the transport and the quorums. Updates share a read and a write only if
+   * these lists have identical elements.
+   */
   readonly sharing: readonly unknown[];
   /**
-   * Set if the write has no condition, so that a change may have other effects and must never run again. Its error then counts at once,
-   * and the read is the leader's own: if that fails, the next update reads.
+   * Set if the write is unconditional, as in `kv.bucket`. The update's function may then have side effects, and is
+   * never run a second time. If it throws, its update fails at once. A failed read fails only the update that sent it,
+   * and the next update reads again.
    */
   readonly runsOnce?: boolean;
-  /** Whether a value may have merged to more than the limit. An update may then keep that size. */
+  /**
+   * Whether the value may be a merge that exceeds the size limit, as a document can be. An update may then write a
+   * value of about that size.
+   */
   readonly merges?: boolean;
-  /** Of the update that has these requests, even if another one leads its round. */
+  /**
+   * The initial value for the update that this object belongs to. It applies even if another update's object sends the
+   * requests.
+   */
   readonly initial?: Initial | undefined;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
-  /** After a refusal: whether the next round will ask in another way. */
+  /**
+   * Called after a request was rejected as invalid. Returns true if the next attempt will send it in a different way,
+   * so that the updates should be retried instead of failing.
+   */
   yields?(): boolean;
-  /** The round has ended. */
+  /**
+   * Called when the read and its writes have ended, to release what they may still hold at the owner, such as a
+   * reservation.
+   */
   release?(): void;
 }
 
-/** What the key is known to have held after the calls of a round began. */
+/**
+ * The state from which queued updates start: the key's value from a read or a write that happened after they were
+ * called, and the function that writes their result.
+ */
 export interface Base {
   readonly held: Held | undefined;
-  /** How a write keeps the expiry of `held`, if the cluster has not told its time. */
+  /**
+   * The options with which a write keeps the expiry of `held`. It is needed if `held.expires` is not known, because the
+   * previous write has set a TTL and the cluster has not reported the resulting time.
+   */
   readonly expiry?: Expiry;
-  /** Whether an update may join the write, as its first one or after others. If not, it waits for the next round. */
+  /**
+   * Whether `update` may be part of the write on this base. If it may not, it and the updates behind it wait for the
+   * next read. `isFirst` means that it would be the first update in the write.
+   */
   readonly admits?: ((update: Caller, isFirst: boolean) => boolean) | undefined;
-  /** @throws ConditionFailedError if the key has changed; then nothing was written. */
+  /**
+   * Writes the result of the updates.
+   * @throws ConditionFailedError if the key has changed since it was read; then nothing was written.
+   */
   write(held: Changed, options: Writing, deadline: Deadline): Promise<Committed>;
 }
 
-/** `isImmediate`: the base is from the round's read, and no change has waited for anything since. */
+/**
+ * The options of the write for a batch of updates. `isImmediate` means that the write directly follows the read: there
+ * was no write in between, and no update's function has waited for I/O or a timer.
+ */
 export type Writing = Expiry & { readonly explain: boolean; readonly isImmediate: boolean };
 
-/** The updates that share a write may have different codecs. */
+/**
+ * One of the updates that share a write. Each has its own `target`, because they may come from bucket objects with
+ * different codecs.
+ */
 export interface Caller {
   readonly target: Target<unknown>;
   readonly requests: Requests;
@@ -89,8 +136,14 @@ export interface Caller {
 
 export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
-  /** Further updates of the round go on from it. Without it, they wait for the next round. */
+  /**
+   * The state after this write, from which further updates can continue without a new read. If it is missing, they wait
+   * for the next read.
+   */
   readonly next?: Base;
-  /** What an update returns. `own` is `written` for the last one. */
+  /**
+   * Builds the result for one of the updates in this write. `value` and `own` are that update's new value, decoded and
+   * in stored form. For the last update, `own` is `written`.
+   */
   resultOf(value: unknown, own: Held, trace: WriteResult["trace"], of: Caller): unknown;
 }

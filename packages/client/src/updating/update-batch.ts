@@ -1,4 +1,7 @@
-/** Updates of one key whose changes are made from each other, so that one write serves them all (SPEC, I260, I384). */
+/**
+ * A batch of updates of one key. Each update's function gets the result of the previous one, so one write of the last
+ * result serves them all (SPEC, I260, I384).
+ */
 import { secondsOf } from "../buckets/durations.js";
 import { keeping } from "../buckets/kept.js";
 import type { Base, Changed, Committed, Expiry } from "./target.js";
@@ -7,18 +10,18 @@ import { sharedBy, type Tried, type Update } from "./update.js";
 interface AppliedUpdate {
   readonly update: Update<unknown>;
   readonly tried: Tried<unknown>;
-  /** The value after it, and how that would expire. */
+  /** The key's value after this update. `expiry` has the options with which that value would be written. */
   readonly held: Changed;
   readonly expiry: Expiry;
 }
 
 export class UpdateBatch {
-  /** The value that the next change must see. */
+  /** The value after the updates so far, which the next update's function gets. */
   held: Changed | undefined;
   #expiry: Expiry | undefined;
   readonly #steps: AppliedUpdate[] = [];
 
-  /** `isImmediate`: see `Writing`. */
+  /** `isImmediate` says whether the write directly follows the read, with no wait in between (see `Writing`). */
   constructor(
     readonly base: Base,
     public isImmediate = false,
@@ -38,9 +41,12 @@ export class UpdateBatch {
     } else {
       const { ttl } = update.options;
       this.#expiry = ttl === undefined ? (this.#expiry ?? { ttl: update.target.options.ttl }) : { ttl };
-      // The key never has this version, so a condition on it fails: that write would replace later changes, which its caller has not seen.
+      // Give the intermediate value a made-up version that the key never has. If this update's caller passes it as
+      // `ifVersion`, the condition fails. That is right, because the write would replace the batch's later updates,
+      // which that caller has not seen.
       const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
-      // The write holds all changes of the batch, so its ancestor is the value from which the first one started.
+      // The write contains all updates of the batch. So if the key was missing, its ancestor is the initial value from
+      // which the first update started.
       const { bytes, contentType, initial = this.held?.initial } = tried;
       this.held = { bytes, contentType, initial, version, expires: this.#expiry.expires };
       update.waitsFor = "write";
@@ -48,7 +54,11 @@ export class UpdateBatch {
     this.#steps.push({ update, tried, held: this.held as Changed, expiry: this.#expiry as Expiry });
   }
 
-  /** Settles its updates. Undefined if it had nothing to write. @throws ConditionFailedError if the key has changed. */
+  /**
+   * Writes the batch's final value, and resolves or rejects each of its updates. Returns undefined if the batch is
+   * empty.
+   * @throws ConditionFailedError if the key has changed since it was read.
+   */
   async write(): Promise<Committed | undefined> {
     const { base, isImmediate } = this;
     const held = this.held as Changed;
@@ -71,7 +81,10 @@ export class UpdateBatch {
   }
 }
 
-/** When a value that a later one of its batch has replaced would have expired. The cluster tells only the expiry that was written. */
+/**
+ * Computes the expiration time to report for an intermediate value of a batch. It has to be computed here, because only
+ * the last value is written, so the cluster reports only that one's expiry.
+ */
 function endOf({ ttl, expires }: Expiry): number | undefined {
   const seconds = secondsOf(ttl);
   return seconds ? Date.now() + seconds * 1000 : expires;

@@ -1,7 +1,9 @@
 /**
- * The queue of a key's updates. If each ran on its own, they would only conflict with each other. So those that wait share a round: one read,
- * their changes one after the other, and one write. For registers and documents, that has the condition that the key still has the version
- * of the read, and between clients the member that answers the reads keeps the order (core's key-lines.ts).
+ * The per-key queue of updates in a client. If concurrent updates of a key ran independently, they would only conflict
+ * with each other. So the queued updates share a *round*: one read, their functions one after the other, and one write.
+ *
+ * For registers and documents, the write is conditional on the key being unchanged since the read. Updates from
+ * different clients are then queued by the member that serves their reads (core's key-lines.ts).
  */
 import { equalBytes } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
@@ -11,11 +13,14 @@ import type { Base } from "./target.js";
 import { UpdateBatch } from "./update-batch.js";
 import { sharedBy, type Update } from "./update.js";
 
-/** Updates through different bucket objects may have different types. They hand each other bytes. */
+/**
+ * The queued updates of one key, oldest first. Updates through different bucket objects may have different value types,
+ * so they pass values to each other as bytes.
+ */
 type Line = Update<unknown>[];
 
 export class UpdateLines {
-  /** By the key's name, in the order of the calls. */
+  /** The queue of each key that has updates, by the key's name. */
   readonly #lines = new Map<string, Line>();
 
   update<T, Result>(update: Update<T, Result>, name = nameOf(update.target.name, update.key)): Promise<Result> {
@@ -25,18 +30,24 @@ export class UpdateLines {
     return update.result;
   }
 
-  /** Never rejects. */
+  /** Runs one key's queued updates, round after round, until the queue is empty. Never rejects. */
   async #run(name: string, line: Line): Promise<void> {
-    /** How many of the next rounds have one update each. */
+    /**
+     * How many of the next rounds run only one update each, in order to find out which update a rejected write was due
+     * to.
+     */
     let alone = 0;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
-      // Updates that come during the round must see what was written before their call, so they wait for the next read.
+      // Only the updates that are queued now take part. One that arrives during the round must see everything that was
+      // written before its call, so it waits for the next read.
       const updates = alone-- > 0 ? [first] : sharersOf(first, line);
       try {
         await round(first, updates);
       } catch (error) {
-        // A refusal, such as that of a value which is too large, may be the fault of a reservation or of one of the updates.
+        // If the request was rejected as invalid, for example as too large, do not fail all updates. The cause may be a
+        // reservation, and then they are retried without it. Or it may be just one of the updates, and then they are
+        // retried one by one.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {
@@ -51,7 +62,10 @@ export class UpdateLines {
   }
 }
 
-/** The updates at the head of the line that would send the same requests as the first. */
+/**
+ * Returns the updates at the front of the queue that can share a read and a write with `first`, because they would send
+ * the same requests.
+ */
 function sharersOf(first: Update<unknown>, line: Line): Line {
   const end = line.findIndex(
     ({ key, requests }) =>
@@ -77,11 +91,14 @@ async function change(base: Base, updates: Line): Promise<void> {
     let tried = update.try(batch.held);
     if (tried instanceof Promise) {
       const isWaiting = (await Promise.race([tried, new Promise<void>(nextTurn)])) === undefined;
-      // A change that waits for something must not hold up the earlier ones: it may be waiting for their result.
+      // If this update's function is waiting for something, write the earlier updates now. They must not be delayed,
+      // because the function may be waiting for their result.
       if (isWaiting && !batch.isEmpty) {
         const { held } = batch;
         const next = (await batch.write())?.next;
-        // In a fault, the write was merged with others, which this change has not seen.
+        // Stop if the key's value is not the one that was just written. During a failure, the write may have been
+        // merged with concurrent ones, which this update's function has not seen. The update then runs again after the
+        // next read.
         if (!held || !next?.held || !equalBytes(held.bytes, next.held.bytes)) return;
         batch = new UpdateBatch(next);
       }
@@ -93,7 +110,10 @@ async function change(base: Base, updates: Line): Promise<void> {
   await batch.write();
 }
 
-/** After a failed condition the updates run again. After any other error, the updates that waited for the request end with it. */
+/**
+ * Handles a failed read or write. Updates that were not part of the request stay queued. The others run again if the
+ * write's condition has failed, and otherwise fail with `error`.
+ */
 function recover(line: Line, error: unknown): void {
   for (const update of line) {
     if (update.isOver) continue;

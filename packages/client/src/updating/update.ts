@@ -1,4 +1,4 @@
-/** One call of `update`: its change, how far it has come, and its result. */
+/** One call of `update`: its `change` function, its progress through the queue, and its result. */
 import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
 import type { UpdateOptions } from "../buckets/options.js";
@@ -13,22 +13,31 @@ import { repaired } from "./repair.js";
 import { checkResult } from "./result-check.js";
 import type { Caller, Changed, Committed, Held, Requests, Target } from "./target.js";
 
-/** What a change wants the key to hold. */
+/** The new value that an update's function has returned, both decoded and in stored form. */
 interface Draft<T> extends Pick<Changed, "bytes" | "contentType" | "initial"> {
   readonly value: T;
 }
 
-/** Even an error counts only when the value that the change has seen is known to have been the key's. */
+/**
+ * The outcome of one run of an update's function: a new value, or an error. Even the error may be provisional. If the
+ * function got the result of an earlier update that is not written yet, the error counts only once that write has
+ * succeeded.
+ */
 export type Tried<T> = Draft<T> | { readonly error: unknown };
 
 export class Update<T, Result = unknown> {
   readonly begunMs = performance.now();
   readonly result: Promise<Result>;
-  /** With `write`, its change may take effect. */
+  /**
+   * What the update is waiting for, which a timeout reports. `turn` means earlier updates of the key. While it is
+   * `write`, the update may take effect.
+   */
   waitsFor: Wait = "turn";
-  /** How often another client has changed the key first. */
+  /** How often this update's conditional write has failed because another client changed the key first. */
   losses = 0;
-  /** Which of the two `try` waits for. */
+  /**
+   * Whether `try` is currently waiting for the program's `change` function or for the codec. A timeout reports this.
+   */
   #runs: "change" | "codec" = "codec";
   isOver = false;
   #resolve!: (result: Result) => void;
@@ -53,7 +62,11 @@ export class Update<T, Result = unknown> {
     );
   }
 
-  /** Runs the change on a value of its own, so that one which modifies its argument spoils no other. Never throws or rejects. */
+  /**
+   * Decodes `held`, runs the update's function on it, and encodes the result. Each update decodes its own copy, so a
+   * function that modifies its argument does not affect other updates. Errors are returned as `{ error }`, so this
+   * never throws or rejects.
+   */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
     if (held === undefined && this.options.ifExists === true) return { error: noValueError() };
     const { target, change, deadline } = this;
@@ -63,7 +76,7 @@ export class Update<T, Result = unknown> {
     const checkSize = (bytes: Uint8Array): void =>
       target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
-      // Throws if the change has used up the time.
+      // This throws a TimeoutError if the function has used up the call's time.
       deadline.left("change");
       this.#runs = "codec";
       return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
@@ -127,7 +140,10 @@ export class Update<T, Result = unknown> {
     this.#reject(error);
   }
 
-  /** The deadline does not know whether the update may have taken effect. */
+  /**
+   * Fails the update because it has timed out or was aborted, or because its client was closed. It corrects the error's
+   * `effect`, because only the update knows whether its write is in flight.
+   */
   #giveUp(reason: unknown): void {
     if (reason instanceof KvorumError && reason !== this.deadline.ends.signal?.reason) {
       if (this.losses > 0) reason.message += `; other clients have changed the key first ${this.losses} times`;
@@ -137,7 +153,10 @@ export class Update<T, Result = unknown> {
   }
 }
 
-/** A shared request lasts as long as any of its updates waits. An abort ends a request that has no condition, unless others wait for it. */
+/**
+ * Returns the deadline for a request that several updates share: the latest of their deadlines. An update's signal
+ * aborts the request only if that update is alone in it, and its write is unconditional (`runsOnce`).
+ */
 export function sharedBy(updates: readonly Caller[]): Deadline {
   const { deadline, requests } = updates.reduce((last, each) =>
     each.deadline.endMs > last.deadline.endMs ? each : last,

@@ -23,7 +23,8 @@ export function onAbort(signal: AbortSignal, run: () => void): () => void {
   const { runs, abort } = listeners.get(signal) ?? listenTo(signal);
   runs.add(run);
   return () => {
-    // Remove the listener with the last call: a signal from `AbortSignal.any()` is not garbage collected while it has one.
+    // Remove the listener when its last user is gone, because a signal from `AbortSignal.any()` is not garbage
+    // collected while it has a listener.
     if (!runs.delete(run) || runs.size > 0) return;
     signal.removeEventListener("abort", abort);
     listeners.delete(signal);
@@ -43,8 +44,8 @@ function listenTo(signal: AbortSignal): Listener {
 }
 
 /**
- * Calls `end` once with the error for the caller, immediately if the call has already ended. The returned function cancels this.
- * `details`: those of the error if the client is closed.
+ * Calls `end` once when the caller aborts or the client is closed, or immediately if that has already happened. It
+ * passes the signal's reason, or a ClosedError with `details`. The returned function cancels this.
  */
 export function onEnd(
   { signal, closed }: CallEnds,
@@ -63,7 +64,7 @@ export function onEnd(
   };
 }
 
-/** Resolves after `ms`, or rejects as soon as the call ends. */
+/** Resolves after `ms`. Rejects as soon as the caller aborts or the client is closed. */
 export function pause(ms: number, ends: CallEnds): Promise<void> {
   return new Promise((resolve, reject) => {
     const cancel = wakeAfter(ms, () => {

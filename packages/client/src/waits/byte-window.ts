@@ -5,7 +5,10 @@ interface Waiting {
   readonly enter: (bytes: number) => void;
 }
 
-/** Fractions would not add up to 0 again, and a value that needs the window alone would wait for ever. */
+/**
+ * Rounds a size up to whole bytes. With fractions, rounding errors could keep the window's total from returning to 0,
+ * and a value that needs the whole window would wait forever.
+ */
 const whole = (bytes: () => number): number => Math.ceil(bytes());
 
 export class ByteWindow {
@@ -38,7 +41,10 @@ export class ByteWindow {
     }
   }
 
-  /** With room, `work` begins at once, so that the program's next call cannot overtake it. */
+  /**
+   * Runs `work` when the window has room for `bytes()`, and frees that room afterwards. If there is room now, `work`
+   * starts synchronously, so that the program's next call cannot overtake it.
+   */
   async run<T>(bytes: () => number, work: () => Promise<T>): Promise<T> {
     const entered = this.enter(bytes);
     const held = typeof entered === "number" ? entered : await entered;

@@ -1,29 +1,41 @@
 /**
- * Limits how many requests a client has in flight (decision 80). Further ones wait in the client, in their order: the cluster would not
- * answer them sooner. The next step of a call that has begun passes them, so a call waits once, and what it has read stays fresh.
+ * Limits how many requests a client has in flight (decision 80). Further requests are queued in the client, because the
+ * cluster would not respond to them any sooner.
+ *
+ * A *next step* is a request that continues a call which has already begun, such as the write of an update. Next steps
+ * go ahead of new calls, so a call is queued only once, and what it has read stays fresh.
  */
 import { OverloadedError } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
 import { now, timeOutAfter } from "./time.js";
 
-/** Next steps have this share of further places, because all others may be held by requests for owners that are down. */
+/**
+ * Requests that continue a call, such as the write of an update, may exceed the limit by this fraction. All regular
+ * slots may be held by requests that wait for owners which are down.
+ */
 const RESERVE = 1 / 8;
-/** A request is late in this last share of its time, but no sooner than so many milliseconds before its end. */
+/**
+ * A queued request counts as late in this last fraction of its timeout, but for no more than the last `LATE_MAX_MS`.
+ * Under sustained overload, late requests are rejected instead of sent.
+ */
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
 
-/** A linked list: taking the first of a long array or set takes time that grows with its length. */
+/**
+ * One queued request. The queue is a linked list, because removing the first element of a long array or set takes time
+ * that grows with its length.
+ */
 interface Waiting {
-  /** Undefined once the request has stopped waiting. */
+  /** Lets the request run. It is undefined once the request has stopped waiting. */
   admit?: (() => void) | undefined;
   next?: Waiting;
 }
 
 class Queue {
-  /** The entry before the first that waits. */
+  /** The entry just before the first waiting request. It is a placeholder, or the entry that was admitted last. */
   head: Waiting = {};
   tail = this.head;
-  /** When the time of the newest request ends. */
+  /** The deadline of the request that was queued last. */
   endMs = 0;
 
   constructor(readonly runningMax: number) {}
@@ -31,21 +43,24 @@ class Queue {
 
 export class CallWindow {
   #running = 0;
-  /** Of next steps, and of new calls. */
+  /** The queue of requests that continue a call, which is served first, and the queue of new calls. */
   readonly #queues: readonly [Queue, Queue];
 
   constructor(readonly callsMax: number) {
     this.#queues = [new Queue(callsMax * (1 + RESERVE)), new Queue(callsMax)];
   }
 
-  /** Returns whether the request may run now. If so, call {@link leave} at its end. */
+  /** Takes a slot if one is free, and returns whether it did. If so, call {@link leave} when the request has ended. */
   tryEnter(isNextStep?: boolean): boolean {
     if (this.#running >= this.#queues[isNextStep ? 0 : 1].runningMax) return false;
     this.#running++;
     return true;
   }
 
-  /** After {@link tryEnter} has failed: waits until the request may run. @throws OverloadedError if `timeoutMs` is too short for that. */
+  /**
+   * Queues a request for which {@link tryEnter} has failed, and resolves when it has a slot.
+   * @throws OverloadedError if it gets no slot in time.
+   */
   enter(timeoutMs: number, ends: CallEnds, isNextStep?: boolean): Promise<void> {
     const queue = this.#queues[isNextStep ? 0 : 1];
     const endMs = (queue.endMs = now() + timeoutMs);
@@ -63,7 +78,8 @@ export class CallWindow {
         );
       const waiting: Waiting = {
         admit: () => {
-          // If calls keep coming faster than answers, each would be sent just before its end, and none would succeed.
+          // Reject a request whose time is nearly up, if much newer ones are queued behind it. Otherwise, while calls
+          // arrive faster than responses, each would be sent just before its deadline, and none would succeed.
           if (!isNextStep && now() > endMs - lateMs && queue.endMs > endMs + lateMs) return refuse();
           this.#running++;
           end(resolve);

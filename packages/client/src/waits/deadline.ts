@@ -10,7 +10,10 @@ const SHARED_MARGIN_MS = 50;
 
 export class Deadline {
   readonly endMs: number;
-  /** Set if the timeout is the default. A request then goes on for as long as a large value is travelling. */
+  /**
+   * Whether the timeout is the default, and was not set by the program. A request may then exceed it for as long as a
+   * large value is in transit.
+   */
   mayGrow = false;
 
   constructor(
@@ -21,14 +24,21 @@ export class Deadline {
     this.endMs = startedMs + timeoutMs;
   }
 
-  /** Milliseconds left for the next request. @throws TimeoutError if nothing is left after `spentOn`. */
+  /**
+   * Returns the milliseconds that are left for the next request.
+   * @throws TimeoutError if none are left. The error names `spentOn` as what the call was waiting for.
+   */
   left(spentOn: Wait): number {
     const leftMs = Math.floor(this.endMs - now());
     if (leftMs < 1) throw this.over(spentOn);
     return leftMs;
   }
 
-  /** Returns the result of `work`, or rejects if the call ends first; the result of `work` is then ignored. `wait` is a function if it changes meanwhile. */
+  /**
+   * Returns the result of `work`, unless the call times out, is aborted or its client is closed first. In that case it
+   * rejects, and the result of `work` is ignored. `wait` tells a TimeoutError what the call was waiting for. Pass a
+   * function if that changes during `work`.
+   */
   within<T>(wait: Wait | (() => Wait), work: PromiseLike<T>, details?: KvorumErrorDetails): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const stop = this.watch(wait, reject, details);
@@ -39,7 +49,10 @@ export class Deadline {
     });
   }
 
-  /** Calls `end` with the error if the call ends, perhaps at once, unless the returned function is called first. */
+  /**
+   * Calls `end` with the error when the call times out, is aborted or its client is closed. If the call was already
+   * aborted or closed, that happens at once. The returned function cancels this.
+   */
   watch(wait: Wait | (() => Wait), end: (reason: unknown) => void, details?: KvorumErrorDetails): () => void {
     let forget: (() => void) | undefined;
     const stop = (): void => {
@@ -55,21 +68,25 @@ export class Deadline {
   }
 
   /**
-   * For a request that several calls wait for. Only `signal` can abort it. It ends a little sooner, so that they get the cluster's reason
-   * for a failure instead of their own timeout.
+   * Derives the deadline for a request that several calls wait for. The signal of this call does not abort it; only the
+   * given `signal` does. It ends a little earlier than this deadline, so that the calls get the cluster's reason for a
+   * failure, instead of their own timeout.
    */
   shared(signal?: AbortSignal): Deadline {
     const marginMs = Math.min(SHARED_MARGIN_MS, this.timeoutMs / 10);
     return new Deadline(this.timeoutMs, { signal, closed: this.ends.closed }, this.endMs - this.timeoutMs - marginMs);
   }
 
-  /** The error of a call whose time ended during this wait. */
+  /** Creates the TimeoutError for a call that has timed out while waiting for `wait`. */
   over(wait: Wait, details?: KvorumErrorDetails): TimeoutError {
     return new TimeoutError(wait, this.timeoutMs, details);
   }
 }
 
-/** What a codec gives, within the call's time. */
+/**
+ * Applies the call's deadline to the result of a codec, if that is a promise. A synchronous result is returned as it
+ * is.
+ */
 export function inTime<V>(given: V | Promise<V>, deadline: Deadline): V | Promise<V> {
   return given instanceof Promise ? deadline.within("codec", given) : given;
 }

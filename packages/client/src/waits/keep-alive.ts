@@ -1,18 +1,26 @@
 /**
- * Keeps the process alive while a call waits for its answer. The sockets, files and timers of a client and of an embedded node do not,
- * so a program need not close them. Without this file, a program that only awaits a call would end in the middle of it, with exit code
- * 13.
+ * Keeps the process alive while a call is waiting for its response. The sockets, files and timers of a client and of an
+ * embedded node do not keep it alive, so that a program need not close them. Without this file, a program that only
+ * awaits a call would exit in the middle of it, with exit code 13.
  */
 import { realTime } from "#platform";
 
-/** How long the process may be kept alive after the last answer. */
+/**
+ * How often the timer checks whether a call is still pending. The process may stay alive for this long after the last
+ * response.
+ */
 const LOOK_MS = 20;
-/** A page does not end by itself, and a watch would make it run this timer all day. */
+/**
+ * Whether this runs in a web page. A page needs no keep-alive timer, because it does not exit by itself, and a watch
+ * would make the timer run all day.
+ */
 const IS_PAGE = "document" in globalThis && !("process" in globalThis);
 
 export type Timer = ReturnType<typeof setTimeout>;
 
-/** Lets the process end before the timer. In a page, a timer is only a number. */
+/**
+ * Keeps a timer from holding the process open. In a browser this does nothing, because a timer is only a number there.
+ */
 export function unref(timer: Timer): Timer {
   return (timer as { unref?(): Timer }).unref?.() ?? timer;
 }

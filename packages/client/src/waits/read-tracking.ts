@@ -1,28 +1,38 @@
 /**
- * Tells which reads the function of a live query makes, although browsers cannot pass a context through `await` (SPEC, I1493). The function
- * begins in a task of its own, and gets each response in another. All that runs in the microtasks of such a task continues the function, so
- * concurrent reads of other code are not taken for its own. After it has awaited anything else, such as a timer, its reads go unnoticed.
+ * Detects which reads a live query's function makes, so that the client can warn of reads that the query does not watch
+ * (SPEC, I1493).
+ *
+ * Browsers have no `AsyncLocalStorage`, so this uses the event loop. The function is started in a task of its own, and
+ * each response is delivered to it in another such task. Whatever runs in the microtasks of these tasks must be part of
+ * the function, so concurrent reads of other code are not attributed to it. Once the function has awaited anything
+ * else, such as a timer, its reads go unnoticed.
  */
 import { nextTurn } from "#platform";
 import type { ItemKey } from "../base/key.js";
 
-/** A list of a whole bucket has no key, and a range no sort key. */
+/** What one request reads. A list of a whole bucket has no `key`, and a range has no `sort`. */
 export type Read = { readonly bucket: string } & Partial<ItemKey>;
 
-/** Nothing tells when the microtasks of a task have ended, so they are counted. This is enough to list some hundred items. */
+/**
+ * For how many rounds of microtasks a task is attributed to a live query's function. There is no event for the end of a
+ * task's microtasks, so they are counted. This is enough to list a few hundred items.
+ */
 const MICROTASKS_MAX = 4_000;
 
-/** The run whose task this is. */
+/** The run of a live query's function to which the current task belongs, if any. */
 let current: Run | undefined;
 
 class Run {
   isOver = false;
-  /** The waits that have ended, for its next task. */
+  /** The functions that deliver finished requests to the run. They are called together in its next task. */
   readonly due: (() => void)[] = [];
 
   constructor(readonly onRead: (read: Read) => void) {}
 
-  /** Settles like `work`, in a task of this run. */
+  /**
+   * Returns a promise with the outcome of `work`. It settles in a new task that is attributed to this run, so the code
+   * that awaits it is still tracked.
+   */
   resumeAfter<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve) => {
       const settled = (): void => {
@@ -44,7 +54,7 @@ async function runTaskOf(run: Run): Promise<void> {
   current = undefined;
 }
 
-/** Runs `work`, and reports its reads. */
+/** Runs `work`, and calls `onRead` for each read that it makes through a client. */
 export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (read: Read) => void): Promise<R> {
   const run = new Run(onRead);
   await run.resumeAfter(Promise.resolve());
@@ -60,7 +70,11 @@ export function isTracking(): boolean {
   return current !== undefined;
 }
 
-/** For a request, or another wait before one: a tracked function that has caused it is still known afterwards. `reads`: what it reads. */
+/**
+ * Wraps a request, or a wait that precedes one. If a live query's function has started it, this reports `reads` to the
+ * query, and makes sure that the function is still tracked after it has awaited the result. Otherwise it returns `work`
+ * unchanged.
+ */
 export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
   if (current === undefined) return work;
   for (const read of reads) current.onRead(read);

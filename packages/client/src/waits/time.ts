@@ -1,31 +1,44 @@
 /**
- * The time of calls. It is real time, also in a test that has faked the global timers: a call must neither wait for the test to advance
- * them, nor time out because the test has skipped an hour. Only a call that really waits follows the fake time (docs/guide/testing.md).
+ * The clock and the timers for calls. They use real time, even in a test that has faked the global timers: a call must
+ * neither wait for the test to advance them, nor time out because the test has skipped an hour. Only a call that is
+ * really blocked, as in a pause or an outage, also follows the fake time (docs/guide/testing.md).
  */
 import { realTime } from "#platform";
 
-/** After fake time has passed its deadline, a call still gets so many turns of the event loop, of at least so many milliseconds each. */
+/**
+ * When a test's fake time has passed a call's deadline, the call still gets this many real timer ticks of
+ * `GRACE_TURN_MS` each, in which it can finish.
+ */
 const GRACE_TURNS = 20;
 const GRACE_TURN_MS = 10;
 
-/** What calls have waited in fake time. */
+/**
+ * The total time that waits have skipped because a test's fake timer ended them early. `now()` adds it to the real
+ * time.
+ */
 let skippedMs = 0;
 
 export function isTimeFaked(): boolean {
   return setTimeout !== realTime.setTimeout;
 }
 
-/** A smaller lead of the date is no sleep, but the rounding or the correction of a clock. */
+/**
+ * If the wall clock gains at least this much on the monotonic clock, the machine is assumed to have been suspended. A
+ * smaller gain is rounding or a clock correction.
+ */
 const SLEEP_MIN_MS = 1_000;
-/** As it is before a test replaces it. */
+/** The original `Date`, saved before a test can replace it. */
 const RealDate = Date;
 
-/** The monotonic clock stands still while a laptop sleeps, and the date can be set back. So what counts is the larger of their steps (SPEC, I1256). */
+/**
+ * Measures how long the machine has been suspended. The monotonic clock stands still while a laptop sleeps, and the
+ * wall clock can be set back. So elapsed time is taken from whichever of the two has advanced more (SPEC, I1256).
+ */
 export const sleep = {
   totalMs: 0,
-  /** By how much the date was ahead of the monotonic clock at the last look. */
+  /** The wall clock minus the monotonic clock, at the last call of `sleptMs`. */
   leadMs: Infinity,
-  /** For how long the machine has slept in all. The simulator replaces this function. */
+  /** Returns the total time for which the machine has been suspended. The simulator replaces this function. */
   sleptMs(monotonicMs: number): number {
     const leadMs = isTimeFaked() ? Infinity : RealDate.now() - monotonicMs;
     if (leadMs !== Infinity && leadMs - this.leadMs >= SLEEP_MIN_MS) this.totalMs += leadMs - this.leadMs;
@@ -40,25 +53,37 @@ export function realNow(): number {
   return monotonicMs + sleep.sleptMs(monotonicMs);
 }
 
-/** The same with what calls have waited in fake time. */
+/**
+ * The time by which calls measure their deadlines: `realNow()`, plus the time that waits have skipped under a test's
+ * fake timers.
+ */
 export function now(): number {
   return realNow() + skippedMs;
 }
 
-/** The age of something that the cluster forgets in time, such as a lease or a write. It follows fake time, as a node in the same process does. */
+/**
+ * Measures the age of something that expires in the cluster, such as a lock's lease or a write's deduplication record.
+ * Unlike `now()`, it always follows a test's fake time, as a node in the same process does.
+ */
 export class Age {
   readonly #monotonicMs = performance.now();
   readonly #dateMs = Date.now();
 
   constructor(readonly startMs = 0) {}
 
-  /** By the clock that has advanced more. The date has only whole milliseconds, and may be one ahead for that reason. */
+  /**
+   * The age in milliseconds, by whichever of the monotonic and the wall clock has advanced more. One is subtracted from
+   * the wall clock's, because that counts whole milliseconds, and may be one ahead through rounding.
+   */
   get ms(): number {
     return this.startMs + Math.max(performance.now() - this.#monotonicMs, Date.now() - this.#dateMs - 1);
   }
 }
 
-/** Calls `run` after `ms` of real or of fake time. The returned function cancels this. */
+/**
+ * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. In the second case it waits for
+ * `graceTurns` more short real timers. The returned function cancels this.
+ */
 export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => void {
   const { setTimeout: setReal, clearTimeout: clearReal } = realTime;
   if (!isTimeFaked()) {
@@ -82,7 +107,10 @@ export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => vo
   return cancel;
 }
 
-/** The same for a timeout. Fake time can pass it before the call has had a turn, so the call gets a moment to finish. */
+/**
+ * Like `wakeAfter`, for a timeout. A test's fake time can jump past the timeout before the call has had a chance to
+ * run, so the call then gets a moment of real time to finish.
+ */
 export function timeOutAfter(ms: number, run: () => void): () => void {
   return wakeAfter(ms, run, GRACE_TURNS);
 }
