@@ -13,8 +13,8 @@ const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
  * For how long a write with an unknown outcome may be retried. The cluster keeps its deduplication record for ten
- * minutes, and would apply a later retry a second time. The other five minutes are a margin for the last attempt (SPEC,
- * I1252).
+ * minutes, and would apply a later retry a second time. The other five minutes are a margin for the last attempt
+ * (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -59,7 +59,7 @@ export function isTemporary(error: unknown): error is KvorumError {
 }
 
 /**
- * Whether `live` and `watch` keep retrying after an error, instead of ending (SPEC, I1255). They retry during outages,
+ * Whether `live` and `watch` keep retrying after an error, instead of ending (I1255). They retry during outages,
  * and after `unauthorized` if a token function may provide a valid token again. `forbidden` and `bad-value` are retried
  * only if the query has worked before (`hasWorked`), because from the start they indicate a mistake in the program.
  * `forbidden` also needs a token function.

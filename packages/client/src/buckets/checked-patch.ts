@@ -1,6 +1,6 @@
 /**
  * Validates a patch against the bucket's schema, which the cluster does not know. The client applies the patch itself
- * to the value that a read returns, and runs the schema on the result before anything is written (SPEC, I632, I1190).
+ * to the value that a read returns, and runs the schema on the result before anything is written (I632, I1190).
  *
  * A patch's *start* is the value to which it must be applied: the stored value, after the schema's migration and with
  * the defaults that the patch needs.

@@ -59,7 +59,7 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
 /**
  * Returns `entry` with the collection's `key` filled in.
  * @throws ValidationError if the entry has no sort key or has a different key, because it could then mean another item
- * (SPEC, I436).
+ * (I436).
  */
 function itemIn(key: string, entry: Partial<ItemKey>): ItemKey {
   const sort = entry?.sort as string;

@@ -1,6 +1,6 @@
 /**
  * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
- * when the client first uses it. If the bucket is deleted later, only a write gives it that kind again (SPEC, I552).
+ * when the client first uses it. If the bucket is deleted later, only a write gives it that kind again (I552).
  */
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../base/retryable.js";

@@ -201,8 +201,8 @@ const CONDITION = /^(if|onlyif|nx$|version|etag|context)/i;
 const LATER_CALLS = ["patch", "batch", "transaction"];
 
 /**
- * Rejects conditions that the call does not support, because ignoring one would make the write unconditional (SPEC,
- * I382). With `isStrict`, that is every unknown option whose name looks like a condition, and otherwise only
+ * Rejects conditions that the call does not support, because ignoring one would make the write unconditional
+ * (I382). With `isStrict`, that is every unknown option whose name looks like a condition, and otherwise only
  * `ifVersion`.
  * @throws ValidationError
  */
@@ -232,7 +232,7 @@ export function refuseConditionsOfOperation(operation: { readonly op: "get" | "p
 
 /**
  * Rejects `r`, `w` and `sloppy` if a strongly consistent bucket cannot honor them. The client must do this, because it
- * does not send these options, so the node cannot (SPEC, I352).
+ * does not send these options, so the node cannot (I352).
  * @throws ValidationError
  */
 function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?: unknown }): void {
@@ -245,7 +245,7 @@ function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?
 
 /**
  * Rejects an option `sort` in a call on one key. The sort key belongs in the key argument, and if the option were
- * ignored, the call would read or replace a different item (SPEC, I436).
+ * ignored, the call would read or replace a different item (I436).
  * @throws ValidationError
  */
 function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {

@@ -110,7 +110,7 @@ export function optionsOfEntry<O extends object, E extends ItemKey>(
 /**
  * Returns a function that gives the options for each entry of a `putMany`. If the call has an idempotency key, each
  * entry gets its own, derived from that one, because a node rejects the same idempotency key for two different writes
- * (SPEC, I437). An entry's idempotency key does not depend on the other keys in the list, so a program may retry only
+ * (I437). An entry's idempotency key does not depend on the other keys in the list, so a program may retry only
  * the entries that failed.
  */
 export function keyedByEntry<O extends { readonly idempotencyKey?: string | undefined }>(

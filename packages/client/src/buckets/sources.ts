@@ -1,5 +1,5 @@
 /**
- * Finds the *source* of a put through a schema: the stored value that the program has read and edited (SPEC, I631).
+ * Finds the *source* of a put through a schema: the stored value that the program has read and edited (I631).
  * With the source, the put can keep the parts that the schema hides or that the program has not changed. Sources are
  * cached by the context or version of their read.
  */

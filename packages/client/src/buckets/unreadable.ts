@@ -1,6 +1,6 @@
 /**
  * Collects the items that a list cannot decode or resolve. Such an item must neither stop the list, nor be skipped
- * silently (SPEC, I1221).
+ * silently (I1221).
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, type KvorumErrorCode, type Unreadable } from "../errors.js";

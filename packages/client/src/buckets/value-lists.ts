@@ -177,8 +177,8 @@ export function rangeOf<Found extends object>(
 
 /**
  * Throws if an item of a list or a watch comes from the wrong kind of bucket: only strongly consistent values have a
- * `version`. Unlike a get, those requests do not say which kind they expect, so the node cannot reject them (SPEC,
- * I383).
+ * `version`. Unlike a get, those requests do not say which kind they expect, so the node cannot reject them
+ * (I383).
  */
 export function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
   if (consistent === (version !== undefined)) return;

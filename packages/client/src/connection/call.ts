@@ -49,7 +49,7 @@ export interface CallRequest<T> {
   readonly isOfDocument?: boolean | undefined;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
-   * idempotency key (SPEC, I72).
+   * idempotency key (I72).
    */
   readonly isRepeatable: boolean;
   /**

@@ -1,6 +1,6 @@
 /**
  * Tells which requests may change data. If such a request has reached a node and gets no response, its effect is
- * `unknown` (SPEC, I73).
+ * `unknown` (I73).
  */
 import { isWrite, type Message, type Operation } from "@kvorum/core/client";
 

@@ -1,6 +1,6 @@
 /**
  * Makes a bucket strongly consistent when a client first uses it through `consistentBucket`, and explains why if that
- * is not possible. If the bucket is deleted later, only a write creates it again (SPEC, I552).
+ * is not possible. If the bucket is deleted later, only a write creates it again (I552).
  */
 import { consistentCommand } from "@kvorum/core/client";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";

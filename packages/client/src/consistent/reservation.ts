@@ -1,7 +1,7 @@
 /**
  * The read and the write of an update whose compare-and-set has failed several times. The owner queues competing
  * updates, but puts and patches bypass that queue, and could starve an update forever. So the update now runs as a
- * transaction that reserves its key, which makes other writers wait for up to a second (SPEC, I385).
+ * transaction that reserves its key, which makes other writers wait for up to a second (I385).
  */
 import type { Operation, OperationResult } from "@kvorum/core/client";
 import { ConditionFailedError } from "../errors.js";

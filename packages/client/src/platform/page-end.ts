@@ -1,7 +1,7 @@
 /**
  * Detects the moment at which a web page is hidden or unloaded. An unloading page still runs microtasks, but no further
  * task, so it gets no timer and no response. A phone may also end a hidden page without another event. So at that
- * moment, pending writes must be sent without waiting for anything (SPEC, I1490).
+ * moment, pending writes must be sent without waiting for anything (I1490).
  */
 import { nextTurn } from "#platform";
 

@@ -1,6 +1,6 @@
 /**
  * Sends the reads of a transaction. Reads in a bucket that has been deleted find no value, and do not create the bucket
- * again (SPEC, I552).
+ * again (I552).
  */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import { isOtherKind } from "../buckets/kinds.js";

@@ -1,7 +1,7 @@
 /**
  * One run of a transaction's function. It records the version of each key that the function reads, and buffers the
  * writes until the commit. Each request for further keys also checks that the earlier reads are still current, so the
- * function always sees a consistent snapshot (SPEC, I379). If they are not, the run is *outdated*, and the function
+ * function always sees a consistent snapshot (I379). If they are not, the run is *outdated*, and the function
  * must run again.
  */
 import { keyNamesProblem, sharedLimits, valueBytesOf } from "@kvorum/core/client";
@@ -230,7 +230,7 @@ export class Run implements Transaction {
     this.end();
     if (this.#isUsedLate) refuse(ENDED);
     // An item that was addressed both with and without the empty sort key may have been sent only without it. Send it
-    // with the sort key too, because a bucket that is not ordered must reject that (SPEC, I436).
+    // with the sort key too, because a bucket that is not ordered must reject that (I436).
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 

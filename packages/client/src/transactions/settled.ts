@@ -1,7 +1,7 @@
 /**
  * Retries one request of a transaction until the transaction's deadline, in two cases: if other transactions were
- * holding its keys, or if it is a commit whose outcome is unknown. The commit's idempotency key makes that safe (SPEC,
- * I379).
+ * holding its keys, or if it is a commit whose outcome is unknown. The commit's idempotency key makes that safe
+ * (I379).
  */
 import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing, REPEAT_MAX_MS } from "../base/retryable.js";

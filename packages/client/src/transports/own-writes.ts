@@ -1,6 +1,6 @@
 /**
  * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
- * others wrote (SPEC, I110). So a program that writes a key repeatedly leaves one version. Registers and documents need none of this.
+ * others wrote (I110). So a program that writes a key repeatedly leaves one version. Registers and documents need none of this.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";

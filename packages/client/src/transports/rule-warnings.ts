@@ -1,5 +1,5 @@
 /**
- * Warns once for each merge rule that does not apply to a value that this client has written (SPEC, I1480). It learns the rules from the
+ * Warns once for each merge rule that does not apply to a value that this client has written (I1480). It learns the rules from the
  * responses that pass through it, and so sends no request of its own.
  */
 import { RuleCheck, type BucketConfig, type BucketEdit, type MergeSettings } from "@kvorum/core/client";

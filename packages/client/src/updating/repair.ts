@@ -1,6 +1,6 @@
 /**
  * Implements the update of a stored value that the schema rejects. The update's function gets the value as it is
- * stored, without validation, and must return a valid one (SPEC, I1222).
+ * stored, without validation, and must return a valid one (I1222).
  */
 import { accepted, decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";

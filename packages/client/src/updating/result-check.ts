@@ -1,5 +1,5 @@
 /**
- * Rejects a value that an update function has returned by mistake (SPEC, I1132). For example, `x => x.list.push(1)`
+ * Rejects a value that an update function has returned by mistake (I1132). For example, `x => x.list.push(1)`
  * returns a number, which would replace the whole value. The same happens with `x => x.n++` and `x => delete x.n`.
  */
 import { equalBytes } from "@kvorum/core/client";

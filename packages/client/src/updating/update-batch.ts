@@ -1,6 +1,6 @@
 /**
  * A batch of updates of one key. Each update's function gets the result of the previous one, so one write of the last
- * result serves them all (SPEC, I260, I384).
+ * result serves them all (I260, I384).
  */
 import { secondsOf } from "../buckets/durations.js";
 import { keeping } from "../buckets/kept.js";

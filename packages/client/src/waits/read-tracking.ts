@@ -1,6 +1,6 @@
 /**
  * Detects which reads a live query's function makes, so that the client can warn of reads that the query does not watch
- * (SPEC, I1493).
+ * (I1493).
  *
  * Browsers have no `AsyncLocalStorage`, so this uses the event loop. The function is started in a task of its own, and
  * each response is delivered to it in another such task. Whatever runs in the microtasks of these tasks must be part of

@@ -32,7 +32,7 @@ const RealDate = Date;
 
 /**
  * Measures how long the machine has been suspended. The monotonic clock stands still while a laptop sleeps, and the
- * wall clock can be set back. So elapsed time is taken from whichever of the two has advanced more (SPEC, I1256).
+ * wall clock can be set back. So elapsed time is taken from whichever of the two has advanced more (I1256).
  */
 export const sleep = {
   totalMs: 0,
