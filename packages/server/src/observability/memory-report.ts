@@ -1,5 +1,6 @@
 /** Tells where a node's memory goes, for its status and its metrics (I583). */
 import { memoryShares, type MemoryPlan, type MemoryShare, type RealMemory } from "@kvorum/core";
+import { memoryUsage } from "../base/memory-usage.js";
 import type { LogStats } from "@kvorum/store";
 
 /** Nodes before 0.6.0 send nothing of {@link RealMemory}. */
@@ -43,7 +44,7 @@ export function memoryReport(
     shares: Object.fromEntries(shares) as MemoryReport["shares"],
     keyIndexBytes: used("keyIndex"),
     hashTreeBytes: used("hashTrees"),
-    residentBytes: process.memoryUsage.rss(),
+    residentBytes: memoryUsage().rss,
     availableBytes,
     ...real,
   };

@@ -1,5 +1,6 @@
 /** Reads how much memory a process has in RAM. */
 import { readFileSync } from "node:fs";
+import { memoryUsage } from "../../base/memory-usage.js";
 
 /** Mapped files count up to the size of Node.js itself. The rest is LMDB's file, whose pages the system can drop. */
 const FILES_KIB_MAX = 64 * 1024;
@@ -27,7 +28,7 @@ export interface OwnMemory {
 }
 
 export function ownMemory(): OwnMemory {
-  const { rss, heapTotal, external, arrayBuffers } = process.memoryUsage();
+  const { rss, heapTotal, external, arrayBuffers } = memoryUsage();
   const residentBytes = residentBytesOf("self") ?? rss;
   const reusableBytes = Math.max(0, residentBytes - heapTotal - external - NODE_BYTES);
   return { residentBytes, bufferBytes: arrayBuffers, reusableBytes };

@@ -1,0 +1,13 @@
+/** This process's memory, as `process.memoryUsage` reports it, also while the process has no file descriptors left. */
+
+let lastReading: NodeJS.MemoryUsage | undefined;
+
+/** On Linux, Node.js opens a file in `/proc` for each reading, and throws if it cannot. The last reading then stands in. */
+export function memoryUsage(): NodeJS.MemoryUsage {
+  try {
+    lastReading = process.memoryUsage();
+  } catch (error) {
+    if (lastReading === undefined) throw error;
+  }
+  return lastReading;
+}
