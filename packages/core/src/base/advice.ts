@@ -9,15 +9,18 @@ const KEEP = "keep this directory: it may hold acknowledged writes that exist no
 const REFILL = "move it aside, and start with --seeds and an empty directory under the same name";
 const AS_NEW_MEMBER = "move it aside, and start with an empty data directory";
 
-/** `data` is the directory's path, where the caller knows it. */
+/**
+ * The command `kvorum reinstate` in backticks, for use in advice. `data` is the data directory's path, if it is known.
+ */
 const reinstate = (data?: string): string => `\`kvorum reinstate --data ${data === undefined ? "DIR" : quoted(data)}\``;
 
 export const advice = {
   // ── For a node that refuses to start, or stops ──
 
   /**
-   * Advice for a data directory that is older than what another member knows of it, when nothing suggests that a second
-   * process runs on a copy.
+   * Advice for a node whose data directory is an old copy, such as a restored snapshot: another member knows of a later
+   * start or later writes of this node. It is given when nothing suggests that a second process is running as the same
+   * member.
    */
   oldCopy: (data: string): string =>
     `${KEEP}. To go on with its data, run ${reinstate(data)} and start it again; keys that were deleted since the ` +
@@ -60,8 +63,8 @@ export const advice = {
     "node with --seeds and another, empty data directory, and it will copy its data from the other nodes",
 
   /**
-   * Advice for a node that has bootstrapped a new cluster at the address of another cluster's member, on how to join
-   * that other cluster.
+   * Advice for a node that has bootstrapped a new cluster, although another cluster has a member at this node's
+   * address. It says how to give up the new cluster and join the other one.
    */
   rejoin: (hasKeys: boolean): string =>
     (hasKeys ? "save its keys with `kvorum export`, since the other cluster lacks them; then " : "") +
@@ -98,8 +101,8 @@ export const advice = {
   // ── About linked sites ──
 
   /**
-   * Advice on how to make one linked site copy all data from the other again. `site` names the site that must discard
-   * its copy.
+   * Advice on how to make one of two linked sites discard its linked buckets, and copy them from the other site again.
+   * `site` is the word by which the text refers to the site that discards them.
    */
   copySiteAnew: (site: "calling" | "outdated"): string =>
     `export the buckets of the ${site} site, which may hold writes that the other site lacks; then remove the link on ` +

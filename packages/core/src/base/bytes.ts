@@ -401,7 +401,9 @@ export function u32At(bytes: Uint8Array, at: number): number {
 
 /** The size of the buffers that the copies of a {@link CopyPool} share. */
 const CHUNK_BYTES = 64 * 1024;
-/** A record larger than this is copied into a buffer of its own, and not into a shared one. */
+/**
+ * A {@link CopyPool} copies a record of more bytes than this into a buffer of its own, and not into a shared buffer.
+ */
 const SHARED_BYTES_MAX = 8 * 1024;
 
 /**

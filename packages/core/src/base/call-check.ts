@@ -1,11 +1,12 @@
 /**
  * Values for the `check` that accompanies the idempotency key of a call from an AWS SDK. Normally a check is a
- * fingerprint of the write. But here the key itself covers all that the call does, so the check's 32 bits are free to
- * identify the request that ran it (I611).
+ * fingerprint of the write, which detects a key that is reused for another write. But here the idempotency key is
+ * itself derived from the SDK's invocation ID and all that the call does. So the check's 32 bits are free to identify
+ * the attempt that ran the call (I611).
  *
- * Most requests have {@link ANY_ATTEMPT}. But tests often make an SDK use the same id for all calls. Where that is
- * evident, a first attempt gets a check made of a marker byte and a random number, so that two such calls can be told
- * apart.
+ * Most attempts have the check {@link ANY_ATTEMPT}. But applications' tests often make an SDK use the same invocation
+ * ID for all calls, and two equal calls would then look like one call and its retry. Where that is evident, a first
+ * attempt gets a check made of a marker byte and a random number, so that two such calls can be told apart.
  */
 import type { Rng } from "./rng.js";
 

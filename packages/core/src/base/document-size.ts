@@ -15,8 +15,9 @@ export function editBytesMax(valueBytesMax: number, heldBytes: number): number {
 }
 
 /**
- * The largest write of a document that an API accepts. It is more than the value limit, because only the key's owner
- * can compare the write with the size of the merged document. It fits into a client's message.
+ * The largest write of a document that an API accepts, in bytes. Merging can make a document larger than the value
+ * limit, and such a document must remain editable. Only an owner of the key knows the document's current size, so the
+ * API lets larger writes through for the owner to check. A write of this size still fits into a client's message.
  */
 export function documentBytesMax(valueBytesMax: number): number {
   return Math.max(sharedLimits.sentDocumentBytesMax, 2 * valueBytesMax);

@@ -47,9 +47,10 @@ export type Effect = "none" | "unknown";
  *
  * - `other-call`: two requests with the same idempotency key have both claimed to be its first attempt.
  * - `needs-versions`: the write has a condition that only a strongly consistent bucket can honour.
- * - `not-an-update`: the write starts from a value that the client has remembered, which only an update may do.
- * - `user-share`: the node is not overloaded, but the grant's user has used up their share of it. The client does not
- *   switch to another node.
+ * - `not-an-update`: a write of a document is based on a value from the client's memory, and not on a fresh read. Only
+ *   the action `update` allows that.
+ * - `user-share`: the node is not overloaded, but the user whom the request's grant names has used up their per-user
+ *   limit on this node. The client does not switch to another node.
  */
 export type FailureReason = "other-call" | "needs-versions" | "not-an-update" | "user-share";
 
@@ -140,7 +141,7 @@ export function abridged(text: string, charsMax = 4096): string {
   return `${head.replace(/[\ud800-\udbff]$/, "")}…${tail.replace(/^[\udc00-\udfff]/, "")}`;
 }
 
-/** Refuses a patch or an update that must not create its key (I1220). */
+/** The failure of a patch or an update that may only change an existing value, when the key has none (I1220). */
 export const NO_VALUE = /* @__PURE__ */ fail("not-found", "the key has no value, and this write must not create it");
 
 /** Ends a read or a list whose connection has closed. No client ever receives it. */

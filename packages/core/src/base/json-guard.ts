@@ -56,8 +56,8 @@ const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
 /**
- * Parses a JSON body, pausing between the pieces of a large one. Returns what `JSON.parse` would, or throws the error
- * from `guard.refusal`.
+ * Parses the JSON body of a request. A large body is parsed in pieces, and this generator yields between them, so that
+ * the caller can let other work run. Returns what `JSON.parse` would, or throws the error from `guard.refusal`.
  */
 export function* guardedJson(sent: Uint8Array, guard: JsonGuard, pieceBytes = JSON_PIECE_BYTES): Steps<unknown> {
   const body = sent[0] === 0xef && sent[1] === 0xbb && sent[2] === 0xbf ? sent.subarray(3) : sent;
@@ -119,21 +119,21 @@ function closingQuote(body: Uint8Array, opening: number): number {
 }
 
 /**
- * A JSON array or object whose closing bracket the piecewise parser has not reached yet. If it turns out to be small,
- * it is not parsed separately, but as part of the piece that contains it.
+ * A JSON array or object whose closing bracket has not been reached yet, while a large body is being parsed in pieces.
+ * If the array or object turns out to be small, it is not parsed separately, but together with the text around it.
  */
 interface Open {
   readonly isList: boolean;
   /**
-   * The offset of the first element or member that is not parsed into `value` yet. `last` is the offset of the most
-   * recent one.
+   * The offset in the JSON body of this array's or object's first element or member that has not been parsed into
+   * `value` yet. `last` is the offset of the latest element or member that the parser has reached.
    */
   from: number;
   last: number;
   value: object | undefined;
   /**
-   * The byte range and the value of the most recent element or member, if it was so large that it was itself parsed in
-   * pieces.
+   * Set if the latest element or member of this array or object was so large that it was itself parsed in pieces: its
+   * byte range in the JSON body, and its parsed value.
    */
   large: { readonly from: number; readonly to: number; readonly value: unknown } | undefined;
   readonly start: number;
@@ -157,7 +157,7 @@ function* inPieces(body: Uint8Array, guard: JsonGuard, pieceBytes: number): Step
     open.large = undefined;
   };
   const above: Open[] = [];
-  // The body is read as the only element of a list.
+  // Treat the whole body as the only element of an imaginary array, so that the top level needs no special case.
   let open = opened(true, -1);
   for (let at = 0; at < body.length; at++) {
     const byte = body[at];
@@ -190,9 +190,9 @@ function opened(isList: boolean, start: number): Open {
 }
 
 /**
- * Parses `parts`, the text of one or more comma-separated elements or members, and adds them to the open array or
- * object. If `large` is given, `parts` has just one, with a placeholder as its value, and `large` is stored instead of
- * that.
+ * Parses `parts`, the JSON text of one or more comma-separated elements or members, and adds them to the array or
+ * object `open`. `large` is a value that has been parsed already. If it is given, `parts` has just one element or
+ * member, whose value is a placeholder for `large`.
  */
 function append(open: Open, parts: string, large?: unknown): void {
   if (parts.trim() === "") throw new SyntaxError("a part is missing");

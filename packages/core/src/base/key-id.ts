@@ -13,7 +13,7 @@ export interface KeyId {
   readonly partition: number;
 }
 
-/** `sort` is there for the items of ordered buckets, and may be empty. */
+/** The names that identify a key. Only an item of an ordered bucket has a sort key (`sort`), which may be empty. */
 export interface KeyNames {
   readonly bucket: string;
   readonly key: string;
@@ -29,11 +29,15 @@ export type KeyKind = (typeof keyKinds)[number];
 
 export const SLASH = 0x2f;
 /**
- * A key's id encodes its kind. Unless the key is plain, the slash after the bucket is followed by one byte: this value
- * plus the kind's index in `keyKinds`. Such bytes never occur in UTF-8, so they cannot be mistaken for part of a name.
+ * A key's id encodes the kind of key: whether its bucket is ordered, strongly consistent, or both. If the bucket is
+ * either, the slash after its name is followed by one byte: this value plus the kind's index in `keyKinds`. Such bytes
+ * never occur in UTF-8, so they cannot be mistaken for part of a name.
  */
 const KIND_BASE = 0xfc;
-/** The two flag bits of a kind's index in `keyKinds`. */
+/**
+ * The index of a kind of key in `keyKinds` consists of two flag bits: whether the key's bucket is ordered, and whether
+ * it is strongly consistent.
+ */
 const ORDERED = 1;
 const CONSISTENT = 2;
 /**

@@ -69,8 +69,8 @@ export const sharedLimits = {
    */
   chainsMax: 65_536,
   /**
-   * The most runs in the run-length encoding of one node's vector clock counters for a key. Beyond it, the node
-   * switches to new actors (a new lifetime).
+   * A node's counters in a key's version vector are run-length encoded, with one counter for each chain of writes. If
+   * they take more runs than this, the node switches to new actors for the key (a new lifetime).
    */
   chainRunsMax: 256,
 
@@ -80,13 +80,14 @@ export const sharedLimits = {
    */
   frameBytesMax: 128 * 1024 * 1024,
   /**
-   * The bytes waiting to be sent to one peer above which it accepts no more. A single larger frame may be sent when
-   * nothing else waits.
+   * Once this many bytes wait to be sent to one peer, further messages to that peer are refused. A single larger
+   * message may be sent when nothing else waits.
    */
   peerQueueBytesMax: 64 * 1024 * 1024,
   /**
-   * The maximum size of a message that arrives before the connection's handshake has succeeded. The longest grant fits.
-   * The limit is low so that unauthenticated connections cannot fill a node's memory.
+   * The maximum size of a message that arrives before the connection's handshake has succeeded. It has room for the
+   * longest grant (a user's signed credential). The limit is low so that unauthenticated connections cannot fill a
+   * node's memory.
    */
   helloBytesMax: 9 * 1024,
   /** The maximum size of a message between members that carries no list and no value. */
@@ -104,7 +105,10 @@ export const sharedLimits = {
   inventoryMax: 1024 * 1024,
   /** The most values that a client writes with one message. */
   putsAtOnceMax: 1_024,
-  /** The most writer names that are listed for one key in conflict. */
+  /**
+   * The most names of writers (the programs or people who wrote its versions) that a list of conflicts shows for one
+   * key.
+   */
   writersNamedMax: 64,
   /** How long a peer may take to accept a connection. */
   dialTimeoutMs: 1_000,
@@ -146,25 +150,32 @@ export const sharedLimits = {
   /** The maximum number of concurrent requests for one batch call (`getMany`, `putMany`). */
   clientBatchInFlightMax: 256,
   /**
-   * The most bytes of values that the requests of one batch call may have in flight. Writes start with a quarter of
-   * this, and send less while their responses are delayed.
+   * The most bytes of values that a client's requests for one batch call (`getMany`, `putMany`) may have in flight. A
+   * batch of writes starts with a quarter of this, and sends less while its responses are delayed.
    */
   clientBatchBytesMax: 8 * 1024 * 1024,
   /** How many keys a session remembers. It evicts the least recently used key first. */
   clientSessionKeysMax: 10_000,
-  /** Keys whose last write a client remembers, so that its next put replaces it. */
+  /**
+   * The number of keys for which a client remembers its own last write, so that its next put of such a key replaces
+   * that write instead of creating a sibling.
+   */
   clientOwnWritesMax: 10_000,
   /**
-   * The most unreadable items that the error of a listing reports. Each has an error of its own, which may hold its
-   * siblings.
+   * The most unreadable items that a client names in the error of a listing. Each such item gets an error object of its
+   * own, which may hold all of the item's siblings.
    */
   clientUnreadableMax: 100,
   /**
-   * Bytes that the clients of a process together keep of what contexts stand for, so that a put with one says what it changed. Half is
-   * for reads, 30 % for writes, and 20 % for repeated saves and shared updates. Each share forgets its older half when it is full.
+   * The memory in which all clients of a process remember the versions behind recent causal contexts. A put with such a
+   * context can then record what it has changed. Half is for reads, 30 % for writes, and 20 % for repeated saves and
+   * shared updates. When one of these three parts is full, it forgets its older half.
    */
   clientMemoryBytes: 40 * 1024 * 1024,
-  /** The most items that `editAll` holds in memory, and their stored size. */
+  /**
+   * The most documents that a client's list editor (`collection.editAll()`) holds in memory, and their total stored
+   * size.
+   */
   listEditorItemsMax: 10_000,
   listEditorBytesMax: 32 * 1024 * 1024,
 
@@ -198,8 +209,8 @@ export const sharedLimits = {
   /** By how much a version's change record may normally exceed the size of its value. */
   changesBytes: 512,
   /**
-   * The extra space that a change record may use, beyond its normal limit, for counters, sets, open conflicts and
-   * recent edits of tiny fields.
+   * The extra bytes that a version's change record may use, beyond its normal size limit, for what it must record about
+   * counters, sets, unresolved conflicts and recent edits of very small fields.
    */
   changesCountedBytesMax: 128 * 1024,
   /** The maximum size of a value and its change record together. Two versions of this size fit into a key's state. */
@@ -210,13 +221,15 @@ export const sharedLimits = {
    */
   vectorBytesMax: 5_000,
   /**
-   * A version keeps a deduplication record of about 13 bytes for each counter increment (decision 82). Once these
-   * exceed this size, a patch drops the records of increments that all owners have.
+   * A version keeps a deduplication record of about 13 bytes for each increment of a counter in its value (decision
+   * 82). Once these records together exceed this size, the next patch drops the records of increments that all owners
+   * have received.
    */
   receiptsBytesUsual: 8 * 1024,
   /**
-   * The hard limit for the deduplication records of counter increments in one version. They can grow to this size while
-   * an owner is down, and then some are dropped regardless.
+   * The hard limit on the total size of one version's deduplication records for counter increments. A record is
+   * normally dropped only when all owners have its increment, so the records pile up while an owner is down. Beyond
+   * this size, some are dropped anyway.
    */
   receiptsBytesMax: 144 * 1024,
 } as const;
@@ -239,17 +252,19 @@ export const limits = /* @__PURE__ */ (() =>
     transactionPatienceMs: 1_000,
     transactionPatienceMaxMs: 5_000,
     /**
-     * A blocked request that holds no key itself cannot be part of a deadlock. So it aborts only those younger
-     * transactions that began at least this much later than it did.
+     * When transactions contend for a key, an older one may abort a younger one, which prevents deadlocks. A waiting
+     * transaction or write that has not locked any key yet cannot be part of a deadlock. So it counts as this much
+     * younger than it is, and lets transactions that began shortly after it finish.
      */
     transactionCourtesyMs: 100,
     /**
-     * The most recently replaced states of a key that a coordinator searches for the versions which a writer had read.
+     * A coordinator caches recently replaced states, to look up the versions that a writer had read. This is the most
+     * cached states of one key that it searches.
      */
     recentStatesSearchedMax: 4_096,
     /**
-     * By how much a write's change record may be larger than its value. Only counters come near this, with their totals
-     * and deduplication records.
+     * A write is refused if its change record exceeds the size of its value by more than this. Only values with
+     * counters come near this limit, because the change record holds their running totals and deduplication records.
      */
     changesBytesBeyondValue: 288 * 1024,
     /**
@@ -279,14 +294,14 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a client can safely retry a write with the same idempotency key. */
     operationMemoryMs: 10 * 60_000,
     /**
-     * An expired value of at least this size, including its change record, is removed early from a record that must
-     * stay. A smaller one stays until the whole record is removed, because rewriting the record would free next to
-     * nothing.
+     * A record may have to stay on disk after a value in it has expired, for example because of its other siblings. The
+     * expired value is then removed from the record if it has at least this size, including its change record. A
+     * smaller value stays until the whole record is removed, because rewriting the record would free next to nothing.
      */
     emptiedBytesMin: 128,
     /**
-     * How long a register keeps a deduplication record: `operationMemoryMs`, plus the most by which two clocks may
-     * differ.
+     * How long a register keeps a deduplication record: the time for which a client may retry a write
+     * (`operationMemoryMs`), plus the most by which two nodes' clocks may differ.
      */
     receiptLifeMs: 11 * 60_000 + 1_000,
     /**
@@ -295,9 +310,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     journalBytesMax: 384 * 1024 * 1024,
     /**
-     * The most deduplication records that a register's state carries before older ones move to the journal. After that
-     * has happened, the state keeps only an eighth as many, or those of its last round of consensus. It may carry as
-     * many again for refused operations.
+     * The most deduplication records that a register keeps in its own state before older ones move to the journal. Once
+     * some have moved, the state keeps only an eighth of this number, or all records of its last round of consensus if
+     * those are more. Records of refused operations are counted separately, with the same limit.
      */
     receiptsMax: 256,
     /**
@@ -307,7 +322,10 @@ export const limits = /* @__PURE__ */ (() =>
     patchResultBytesMax: 16 * 1024,
     /** The most operations on one register that are batched into one round of consensus. */
     roundOperationsMax: 128,
-    /** Once the values in a round of consensus reach this size, no further operation joins the round. */
+    /**
+     * Several operations on one register can share a round of consensus. Once their values reach this total size, no
+     * further operation joins the round.
+     */
     roundBytesMax: 4 * 1024 * 1024,
     /** The maximum number of operations in an HTTP batch, and how many of them run concurrently. */
     batchOperationsMax: 1_000,
@@ -321,8 +339,8 @@ export const limits = /* @__PURE__ */ (() =>
     streamRetentionMs: 24 * 3_600_000,
     streamWaitMs: 200,
     /**
-     * The most changes of one key, and below their most bytes, that may wait to be published to the table's stream.
-     * Beyond either limit, further writes of the key wait.
+     * The most changes of one key that may wait to be published to its table's stream, and the most bytes that these
+     * changes may have (`outboxBytesMax`). Beyond either limit, further writes of the key wait.
      */
     outboxChangesMax: 1_024,
     outboxBytesMax: 2 * 1024 * 1024,
@@ -330,11 +348,11 @@ export const limits = /* @__PURE__ */ (() =>
     streamPageChangesMax: 1_000,
     streamPageBytesMax: 1024 * 1024,
     /**
-     * How many of a stream's latest changes a node remembers, so that it can skip duplicates without reading the
-     * stream's pages.
+     * How many of the latest changes in a table's stream a node remembers. If one of them is published a second time,
+     * the node can skip it without reading the stream's stored pages.
      */
     streamRememberedChangesMax: 32 * 1024,
-    /** The maximum number of versions in a condition. */
+    /** The maximum number of versions that the condition of one write can list (`If-Match` or `If-None-Match`). */
     conditionVersionsMax: 64,
     /**
      * How long a write to an eventually consistent table waits for a quorum before it settles for one replica. It
@@ -359,8 +377,8 @@ export const limits = /* @__PURE__ */ (() =>
      */
     conflictVerdictsMax: 250_000,
     /**
-     * The largest state of a key that the conflict inbox sends to a client, which returns it with its resolution.
-     * Together with a value, it fits into a client's message.
+     * The largest state of a key that the conflict inbox sends to a client. The client sends that state back when it
+     * resolves the conflict, so the state and the resolved value together must fit into one message.
      */
     shownStateBytesMax: 3_584 * 1024,
     /**
@@ -372,8 +390,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a worker process may be idle before it is ended. */
     workerIdleMs: 60_000,
     /**
-     * To drop a counter's old deduplication records, a patch asks all owners for their states. If an owner fails to
-     * respond, patches do not try that again for this long.
+     * A counter's deduplication record may be dropped once all owners have its increment, so a patch sometimes asks all
+     * owners for their states. If an owner fails to respond, later patches do not ask again for this long.
      */
     receiptsPauseMs: 2_000,
 
@@ -397,8 +415,9 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a starting node waits for the other members' clocks. */
     clockWaitMs: 1_000,
     /**
-     * If a timer fires later than this, the node concludes that its process was paused. Together with the timer's own
-     * delay, this is less than the one second for which the deletion of a bucket waits for an unresponsive member.
+     * If a timer fires late by more than this, the node concludes that its process was paused. The deletion of a bucket
+     * waits one second for an unresponsive member. This value plus the timer's interval is less than that, so a member
+     * notices any pause that is long enough for a deletion to have gone ahead without it.
      */
     pauseMs: 700,
     /**
@@ -447,8 +466,9 @@ export const limits = /* @__PURE__ */ (() =>
     /** The most fallbacks that one request may ask. */
     fallbacksMax: 8,
     /**
-     * A large write may just be queued at an owner that is still confirming other writes. It then waits one millisecond
-     * for every this many of its bytes before it asks a fallback.
+     * A coordinator normally asks a fallback when an owner is late in confirming a write. But if that owner is still
+     * confirming other writes, a large write may just be waiting in its queue. The coordinator then waits up to one
+     * millisecond for every this many bytes of the write before it asks a fallback.
      */
     queuedBytesPerMs: 256,
     /** How many hints are delivered to one member at once. */
@@ -460,7 +480,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How often a node tries to deliver its hints. */
     handoffIntervalMs: 10_000,
     /**
-     * After this time a hint no longer waits for the member that missed the write, and may be delivered to any owner.
+     * Once a hint is this old, it no longer waits for the member that missed the write, and may be delivered to any
+     * owner of the key.
      */
     hintRedirectAfterMs: 3 * 3_600_000,
     /**
@@ -503,10 +524,16 @@ export const limits = /* @__PURE__ */ (() =>
     exchangeKeysAtOnce: 1_024,
     /** The approximate size of one Merkle tree node in a message, for the rate limit of background work. */
     exchangeNodeBytes: 160,
-    /** How many keys one request may name by their hashes, and how many entries of an index one reply contains. */
+    /**
+     * The most key hashes in one request of anti-entropy, and the most keys that one reply lists when a node pages
+     * through another node's keys of a partition.
+     */
     hashesAtOnce: 16 * 1024,
     indexEntriesMax: 4_096,
-    /** How many bytes and keys one repair message contains. A single larger state is sent alone. */
+    /**
+     * The most bytes and keys in one message with which anti-entropy repairs differing keys. A single larger state is
+     * sent alone.
+     */
     repairBytesAtOnce: 256 * 1024,
     repairKeysAtOnce: 128,
     /**
@@ -551,8 +578,9 @@ export const limits = /* @__PURE__ */ (() =>
     /** The highest ratio of the log's size to its live data. Writes are delayed so that it is not exceeded. */
     storeSpaceMax: 2,
     /**
-     * A log may always take the space of this many large segments, even if that exceeds `storeSpaceMax`. It needs room
-     * for one segment that is being written, one that compaction writes, and one that is about to be deleted.
+     * The storage engine's log may always take the disk space of this many large segment files, even if that exceeds
+     * the usual ratio to its live data (`storeSpaceMax`). It needs room for one segment that is being written, one that
+     * compaction writes, and one that is about to be deleted.
      */
     storeSegmentsLeast: 4,
     /**
@@ -560,7 +588,7 @@ export const limits = /* @__PURE__ */ (() =>
      */
     mergeBytesPerSecond: 16 * 1024 * 1024,
     mergeSliceBytes: 128 * 1024,
-    /** How many damaged segments are kept for inspection. */
+    /** How many damaged segment files of its log the storage engine keeps for inspection. */
     quarantinedSegmentsMax: 4,
 
     /**
@@ -593,7 +621,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     tickIntervalMs: 100,
     /**
-     * The least time for which a *tick* (see `tickIntervalMs`) waits for a write of data, in order to share its fsync.
+     * A node stores a counter (a *tick*), by which other members recognize an old copy of its data directory. To save
+     * an fsync, a new tick waits to go to disk together with the next write of data. This is the lower bound for that
+     * wait's timeout.
      */
     tickFlushWaitMs: 20,
     /**
@@ -601,7 +631,10 @@ export const limits = /* @__PURE__ */ (() =>
      * directory.
      */
     tickWitnessesMax: 4,
-    /** How long another member may take to store a node's *tick* (see `tickIntervalMs`). */
+    /**
+     * How long a node waits for another member to store its *tick*: the counter by which that member can later
+     * recognize an old copy of the node's data directory.
+     */
     tickAskMs: 2_000,
     /**
      * The risk report warns about owners whose Merkle trees were not compared for this many intervals of anti-entropy.
@@ -644,7 +677,7 @@ export const limits = /* @__PURE__ */ (() =>
      * The maximum number of buckets with their own settings. The settings are gossiped to every node and stored there.
      */
     bucketsConfiguredMax: 4_096,
-    /** The maximum number of valid tokens. Each is gossiped to every node and stored there. */
+    /** The maximum number of valid access tokens in a cluster. Each is gossiped to every node and stored there. */
     tokensMax: 4_096,
     /**
      * The most entries that one node may publish by gossip. That is more than one for each partition of the largest
@@ -653,11 +686,12 @@ export const limits = /* @__PURE__ */ (() =>
     gossipEntriesMax: 128 * 1024,
     /** The maximum total size of the entries that one node publishes by gossip. */
     gossipOriginBytesMax: 8 * 1024 * 1024,
-    /** The most instances whose gossiped entries a node stores. */
+    /** The most members, counted by instance ID, whose gossiped entries a node stores. */
     gossipOriginsMax: 4_096,
     /**
-     * A member's gossiped count of starts is rejected as false if it exceeds the seconds since 1970 by more than this.
-     * Counts can be that high because a reinstated or restored member continues counting from the wall clock.
+     * Each member gossips how many times it has been started. Such a count is rejected as false if it exceeds the
+     * number of seconds since 1970 by more than this. Real counts can be that high, because a member whose data
+     * directory was restored or reinstated continues counting from the wall clock.
      */
     bootsAheadMax: 16 * 1024 * 1024,
     /** The most old owners, and the most new owners, that a valid assignment of a partition may name. */
@@ -669,20 +703,20 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many partitions a ring has at most. */
     partitionsMax: 65_536,
     /**
-     * The most earlier starts that a restarting member lists as not yet confirmed by any other member. The others need
-     * them to recognize an old copy of its data directory.
+     * A restarting member tells the others about those of its earlier starts that no other member has confirmed yet.
+     * They need this list to recognize an old copy of its data directory. This is the most starts in the list.
      */
     startsMax: 16,
     /**
-     * How many of its latest starts a data directory remembers, so that it can tell its own starts from those of a
-     * copy.
+     * How many of the node's latest starts its data directory records. With these, the node can tell its own earlier
+     * starts from those of a process that runs on a copy of the directory.
      */
     startHistoryMax: 1_000,
     /** How many earlier addresses of the cluster's members a data directory remembers. */
     formerAddressesMax: 256,
     /**
-     * The most members whose last known start a node lists in the handshake of a connection. The list serves to
-     * recognize copies of data directories.
+     * In the handshake of a connection, a node lists the last start that it knows of each member, so that copies of
+     * data directories can be recognized. This is the most members in that list.
      */
     greetingMarksMax: 64,
     /**
@@ -695,14 +729,20 @@ export const limits = /* @__PURE__ */ (() =>
     /** Within about this time, a silent node is reported as suspect, and then as down. */
     suspectAfterMs: 5_000,
     downAfterMs: 15_000,
-    /** How many pages of lists a node collects at once for its clients, and how many more may wait. */
+    /**
+     * How many pages of listings, such as lists of keys, a node assembles at once for its clients, and how many more
+     * requests for pages may wait.
+     */
     pagesAtOnceMax: 4,
     pagesWaitingMax: 64,
     /** A page of a range, scan or index query ends with the item that brings it to this size. */
     pageBytesMax: 4 * 1024 * 1024,
     /** The maximum size of a bound in a range query or an index query, including its key. */
     boundBytesMax: 64 * 1024,
-    /** How many distinct elements of an array, or fields of an object, a `*` indexes per document. Queries do not find the remaining ones. */
+    /**
+     * How many distinct elements of an array, or fields of an object, are indexed per document by a `*` in an index's
+     * path. Queries do not find the remaining ones.
+     */
     indexElementsMax: 256,
     /** How many documents the status of an index reads to count those that have each of its paths. */
     indexSampleMax: 1_000,
@@ -714,18 +754,23 @@ export const limits = /* @__PURE__ */ (() =>
      */
     sortingRetryMs: 1_000,
 
-    /** The fraction of a node's connections and watches that one user of a grant may have. */
+    /**
+     * The fraction of a node's limits on connections and watches that a single end user, as named by a grant, may take.
+     */
     userShare: 1 / 4,
-    /** How many reads of one user run on a node at once, and how many writes. Further ones wait, within their timeout. */
+    /**
+     * How many reads of one user of a grant run on a node at once, and how many writes. Further ones wait, within their
+     * timeout.
+     */
     userRequestsMax: 64,
     /**
-     * How much work the running requests of one grant's user may add up to while other users are active on the node.
-     * The unit is the cost of one small read.
+     * Limits the total cost of the requests that one end user, as named by a grant, has running on a node while other
+     * users are active there. One small read costs 1.
      */
     userWeightMax: 16,
     /**
-     * How much work the running requests of one grant's user may add up to if no other user is active on the node. The
-     * unit is the cost of one small read.
+     * Limits the total cost of the requests that one end user, as named by a grant, has running on a node while no
+     * other user is active there. One small read costs 1.
      */
     loneUserWeightMax: 256,
 
@@ -752,8 +797,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     httpWatchersMax: 2_000,
     /**
-     * How long an HTTP body larger than `valueBytesMax` may wait in the queue for large bodies. The request's own
-     * timeout starts afterwards, and both together are less than the command line waits for a response.
+     * HTTP bodies larger than `valueBytesMax` wait in a queue until there is memory to process them. This is the
+     * longest wait. The request's own timeout starts afterwards, and the two together are shorter than the time for
+     * which the `kvorum` command waits for a response.
      */
     httpBodyWaitMs: 20_000,
     /** The most pipelined requests that an HTTP connection may send while an earlier one has no response yet. */

@@ -74,8 +74,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether `account` may use `ownBytes` more, with `spareBytes` of the limit still left free. If there is no room,
-   * this first closes other connections to make some.
+   * Whether the connection `account` may use `ownBytes` more memory, while `spareBytes` of the limit that all
+   * connections share stay free. If there is no room, this first tries to make some by closing other connections.
    */
   hasRoom(account: MemoryAccount, ownBytes: number, spareBytes: number, nowMs: number): boolean {
     const bytes = ownBytes + spareBytes;
@@ -111,8 +111,9 @@ export class MemoryBudget {
   }
 
   /**
-   * Exempts the largest connections from the memory limit, as far as `overdraft` allows, until `bytes` more fit for the
-   * `asking` connection. Returns how many bytes are still missing, which is 0 or less if they fit.
+   * Tries to fit `bytes` more for the `asking` connection, by exempting the largest connections from the shared memory
+   * limit. `overdraft` says how many connections may be exempt, and bounds the total memory even then. Returns how many
+   * bytes are still missing, which is 0 or less if they fit.
    */
   #overdraw(asking: MemoryAccount, bytes: number, isLarge: boolean): number {
     const beyondAll = this.#bytes + bytes - Math.max(this.bytesMax, this.overdraft.bytesMax);
@@ -133,8 +134,9 @@ export class MemoryBudget {
   }
 
   /**
-   * By how many bytes small requests may exceed the memory limit: the memory of the large connections that count
-   * against it, up to the size of the limit itself. So large requests cannot keep small ones out (I1573).
+   * By how many bytes small requests may exceed the memory limit that all connections share. They may use as much extra
+   * as large connections currently take of the limit, but at most as much as the limit itself. So large requests cannot
+   * keep small ones out (I1573).
    */
   #lentBytes(): number {
     let bytes = 0;
@@ -215,8 +217,8 @@ export class MemoryAccount {
   }
 
   /**
-   * Tries to reserve memory for bytes that have arrived or are about to. Returns false, and reserves nothing, unless
-   * `spareBytes` of the shared limit would still be free afterwards.
+   * Tries to reserve `bytes` of memory for data that has arrived on this connection, or is about to. Returns false, and
+   * reserves nothing, unless `spareBytes` of the limit for all connections would still be free afterwards.
    */
   take(bytes: number, nowMs: number, spareBytes = 0): boolean {
     if (!this.#isOpen || !this.#budget.hasRoom(this, bytes, spareBytes, nowMs)) return false;

@@ -83,8 +83,8 @@ const TABLE = {
    */
   linkBytesMax: { share: "writes", at: [2, 12, 16, 16, 16] },
   /**
-   * The queue of changes for one shard of a stream. When it is full, further changes stay in the outboxes of their
-   * items.
+   * Memory for the changes that wait to be appended to one shard of a table's stream. When it is used up, further
+   * changes wait in the records of the items that they changed (in their *outboxes*).
    */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
   /** The index and cache of the journal of deduplication records. */
@@ -98,13 +98,16 @@ const TABLE = {
   recentStatesBytesMax: { share: "retries", at: [1, 4, 8, 8, 8] },
   /** The names of keys that have changed on this member, kept for watchers. */
   watchBufferBytes: { share: "watches", at: [0.5, 4, 12, 32, 32] },
-  /** The names of changed keys that this member has heard from all members, kept for the watchers that it serves. */
+  /**
+   * Memory for the names of recently changed keys, which this member collects from all members for the clients that
+   * watch buckets through it.
+   */
   watchMirrorBytes: { share: "watches", at: [1, 8, 24, 64, 64] },
-  /** The values that were read for watchers. */
+  /** Memory for the values of changed keys that a node has read in order to send them to watching clients. */
   watchReadsBytesMax: { share: "watches", at: [1, 4, 8, 16, 16] },
   /** The heap of a worker process for large patches and merges. */
   workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
-  /** The values that wait for a worker process. */
+  /** Memory for the values of large patches and merges that wait for a free worker process. */
   workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
 } as const satisfies Record<string, Row>;
 

@@ -13,8 +13,8 @@ export const SYSTEM_BUCKET = "_kvorum";
 export const TABLE_KEY_PREFIX = "table/";
 
 /**
- * The keys of a bucket that a request can read or change: one key, or all with a prefix. In an ordered bucket, a key
- * includes all its items. `none` is for a request that only reads the bucket's settings.
+ * The keys of a bucket that a request may read or change: one key, or all keys with a prefix. In an ordered bucket, a
+ * key includes all its items. `none` is for a request that touches no key, and only reads the bucket's settings.
  */
 export type Keys = { readonly key: string } | { readonly prefix: string } | "none";
 
@@ -131,8 +131,9 @@ export function shownNames(names: {
 }
 
 /**
- * The command that changes a bucket's settings, in backticks, for a message. A bucket's name needs no shell quoting,
- * but one that begins with `-` must follow `--`, or it would be read as an option.
+ * The `kvorum bucket` command line that changes a bucket's settings, in backticks, to be quoted in a message. A
+ * bucket's name needs no shell quoting, but a name that begins with `-` must follow `--`, or it would be read as an
+ * option.
  */
 export function bucketCommand(bucket: string, options: string): string {
   return `\`kvorum bucket ${bucket.startsWith("-") ? `${options} -- ${bucket}` : `${bucket} ${options}`}\``;
@@ -166,8 +167,8 @@ export function memberProblem(name: string): string | undefined {
 }
 
 /**
- * What is wrong with a writer's name, or undefined if it is valid. The name is shown to people next to the value, so it
- * must have no control characters.
+ * What is wrong with the name that a client gives for the writer of a version (a program or a person), or undefined if
+ * it is valid. The name is shown to people next to the value, so it must have no control characters.
  */
 export function writerProblem(name: string): string | undefined {
   if (typeof name !== "string") return `a writer's name is a string, not ${String(name)}`;

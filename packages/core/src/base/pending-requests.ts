@@ -34,7 +34,7 @@ export class PendingRequests<T> {
     return this.#size;
   }
 
-  /** The id of the next request. */
+  /** Chooses the id for a new request: the next id whose slot in this table is free. */
   nextId(): number {
     if (this.#size * 2 > this.#ids.length) this.#grow();
     do this.#lastId = this.#lastId === ID_END ? 1 : this.#lastId + 1;

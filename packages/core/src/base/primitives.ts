@@ -19,7 +19,8 @@ export interface Primitives {
    */
   readonly offload?: Offload | undefined;
   /**
-   * Called when the computation or function with this name has thrown an unexpected error, so that it can be logged.
+   * Called when a piece of work on a value, such as a patch or a merge, has thrown an unexpected error, so that the
+   * error can be logged. `name` says which kind of work it was.
    */
   readonly onMistake?: ((name: string, error: unknown) => void) | undefined;
 }

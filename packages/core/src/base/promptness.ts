@@ -2,13 +2,15 @@
  * Tracks how promptly one peer responds: its pings, and the verdicts that slow-peers.ts draws from them. There are
  * three verdicts:
  *
- * - *late*: right now it responds far later than the others. Reads and plain writes go elsewhere, which costs nothing.
- * - *slow*: it has been late for a while. It also loses its roles as proposer and holder of permits, and gets them back
- *   only after it has been prompt for seconds.
- * - *silent*: it has responded to no ping for so long that it may be dead. This needs no comparison with other peers.
+ * - *late*: right now the peer responds far later than other peers. Reads and plain writes go to another peer, which
+ *   costs nothing.
+ * - *slow*: the peer has been late for a while. It also loses its roles as proposer and holder of permits, and gets
+ *   them back only after it has been prompt for seconds.
+ * - *silent*: the peer has responded to no ping for so long that it may be dead. This needs no comparison with other
+ *   peers.
  *
- * Only pings are evidence, because a request may wait for good reasons. Waits are counted in the ticks of a timer, so
- * that a pause of this process counts against no peer.
+ * Only pings are evidence, because other requests may take long for good reasons. Waiting times are added up from the
+ * ticks of a timer, so that a pause of this process counts against no peer.
  */
 
 /** What a peer reports about itself in its response to a ping. */
@@ -25,7 +27,7 @@ export interface PeerLine {
    * undefined if no response will come.
    */
   ping(done: (report: PeerReport | undefined) => void): boolean;
-  /** A peer that is known to be down is neither pinged nor judged. */
+  /** Whether the peer is known to be down. Such a peer is not pinged, and is not judged as slow or prompt. */
   isDown(): boolean;
   /** Called at each tick of the timer that judges peers, as long as this peer is judged late or slow. */
   whileBehind(): void;
@@ -33,12 +35,14 @@ export interface PeerLine {
 
 export const TICK_MS = 20;
 /**
- * A peer that has responded to no ping for this long counts as *silent*. Others then write documents without waiting
- * for its permits, which can make updates concurrent. So this is longer than the process pauses that must not cause
- * that.
+ * A peer that has responded to no ping for this long counts as *silent*. Other replicas then write documents without
+ * waiting for the permits that the peer holds, so two updates of one document can become concurrent. This time is
+ * therefore longer than an ordinary pause of a process, which must not have that effect.
  */
 export const SILENT_MS = 700;
-/** The report that is assumed for a peer whose release sends none in its responses to pings. */
+/**
+ * The status that is assumed for a peer which runs an earlier release, and so includes none in its responses to pings.
+ */
 export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
 
 /**
@@ -64,8 +68,8 @@ const HOLD_MS = { first: 3_000, max: 12_000, relapse: 30_000 };
 /** A peer that is still judged slow, but has responded promptly for this long, is preferred to other slow peers. */
 const RECOVERED_MS = 1_000;
 /**
- * If a peer's pings are timing out, but a request from it arrives, it gets this long to respond to one more ping before
- * it counts as silent again.
+ * A peer counts as *silent* when it has responded to no ping for a long time. If a request from such a peer arrives
+ * while its pings are timing out, it gets this long to respond to one more ping before it counts as silent again.
  */
 const LAST_CHANCE_MS = 200;
 /**
@@ -79,8 +83,9 @@ const SUSPECT_MS = 1_500;
  */
 const FRESH = { renewMs: 700, staleMs: 1_000 };
 /**
- * A write to a peer that has not responded to a ping recently waits for one, for at most `waitMs`. It does not wait if
- * the peer is just far away: its pings usually take longer than `nearMs`, but it has never been judged slow.
+ * Before a write is sent to a peer that has not responded to a ping recently, the write waits for such a response, for
+ * at most `waitMs`. It does not wait if the peer is just far away: its pings usually take longer than `nearMs`, but it
+ * has never been judged slow.
  */
 const CHECK = { waitMs: 150, nearMs: 50 };
 
@@ -102,8 +107,8 @@ export class Promptness {
    */
   isFoundSlow = false;
   /**
-   * When a request to the peer was last timed. `suspectedAtMs` is when the peer last came under suspicion for another
-   * reason, such as a report from another member.
+   * When this process last sent the peer a request whose response time it measured. `suspectedAtMs` is when there was
+   * last another reason to check whether the peer is slow, such as a report from another member.
    */
   usedAtMs = -Infinity;
   suspectedAtMs = -Infinity;
@@ -121,8 +126,8 @@ export class Promptness {
   #pingedAtMs = -Infinity;
   #wantsPing = false;
   /**
-   * Whether the last ping was sent to check this peer itself. False if it only served as a baseline for judging another
-   * peer.
+   * Whether the last ping was sent to check if this peer is slow. False if the ping only measured a baseline, with
+   * which another peer is compared.
    */
   #isDoubted = false;
   #answeredAtMs = -Infinity;
@@ -137,7 +142,10 @@ export class Promptness {
   #slowUntilMs = -Infinity;
   readonly #waiters = new Set<Waiter>();
 
-  /** `watch` asks the timer in slow-peers.ts to examine this peer at each tick, until {@link isSettled} is true. */
+  /**
+   * `line` is how the peer is pinged. `watch` asks the timer in slow-peers.ts to check the peer for slowness at each
+   * tick, until nothing is left to follow up ({@link isSettled}).
+   */
   constructor(
     readonly line: PeerLine,
     private readonly clock: { monotonicMs(): number },
@@ -173,8 +181,9 @@ export class Promptness {
   }
 
   /**
-   * Times a message like {@link asked}, but does not count as use of the peer. This is for messages that an idle
-   * process sends too, such as gossip, which must not keep the pinging alive forever.
+   * Reports that a message was sent to the peer, which is then pinged if its response is overdue. Unlike {@link asked},
+   * this does not count as use of the peer. Pinging stops when no peer has been used for a while, and messages that an
+   * idle process sends too, such as gossip, must not keep it going forever.
    */
   expect(requestId: number): void {
     if (this.#timedId !== 0) return;
@@ -188,11 +197,11 @@ export class Promptness {
   }
 
   /**
-   * Reports that a request from the peer has arrived, so the peer may be responsive again, and no longer counts as
-   * silent.
+   * Reports that a request from the peer has arrived. The peer may be responsive again, so it no longer counts as
+   * *silent* (as having responded to no ping for a long time).
    *
-   * But if its pings have been timing out, that request may just have been delayed for as long. Then the peer only gets
-   * one brief chance to respond to a new ping.
+   * But if the peer's pings have been timing out, its request may have been delayed for just as long, and proves
+   * little. The peer then gets only one brief chance to respond to a new ping before it counts as silent again.
    */
   heardFrom(): void {
     if (!this.isSilent || this.#last.delayMs < SILENT_MS / 2) return this.endSilence();
@@ -233,8 +242,8 @@ export class Promptness {
   }
 
   /**
-   * Reports that the ping in flight is queued behind a large value on the connection. The time that it has waited so
-   * far does not count against the peer.
+   * Reports that the current ping to the peer is queued behind a large value on the connection. The time that the ping
+   * has waited so far is not taken as a sign that the peer is slow.
    */
   excuse(): void {
     if (this.#ping !== undefined) this.#ping.waitedMs = 0;
@@ -257,8 +266,9 @@ export class Promptness {
   }
 
   /**
-   * Calls `run` once, at the first timer tick or ping response at which `isDue` returns true. Until then the timer
-   * keeps examining the peer. Returns a function that cancels the wait.
+   * Waits for a condition about the peer, such as that it has responded to a ping. Calls `run` once, at the first ping
+   * response or timer tick at which `isDue` returns true. Until then, the timer keeps checking the peer for slowness.
+   * Returns a function that cancels the wait.
    */
   until(isDue: () => boolean, run: () => void): () => void {
     const waiter = { isDue, run, waitedMs: 0 };
@@ -278,7 +288,7 @@ export class Promptness {
     this.#pingedAtMs = this.#answeredAtMs = this.#last.atMs = -Infinity;
   }
 
-  // The remaining members are for the timer in slow-peers.ts.
+  // The remaining methods and properties are for the timer in slow-peers.ts, which checks peers for slowness.
 
   get isAwaited(): boolean {
     return this.#waiters.size > 0;
@@ -305,8 +315,8 @@ export class Promptness {
   }
 
   /**
-   * The peer's current delay: the time of its last ping if that was recent, or how long the ping in flight has waited,
-   * whichever is longer. 0 if neither is known.
+   * How slowly the peer responds right now: the round-trip time of its last ping if that was recent, or how long the
+   * ping in flight has waited, whichever is longer. 0 if neither is known.
    */
   delayMs(nowMs: number): number {
     const lastMs = nowMs - this.#last.atMs <= VALID_MS.present ? this.#last.delayMs : 0;

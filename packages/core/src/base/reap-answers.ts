@@ -6,8 +6,8 @@
 /**
  * The requests that the owners of a key get, in this order, when its tombstone is garbage collected:
  *
- * - `ask`: do you hold this state?
- * - `mark`: no older state can come back, so mark the record for removal.
+ * - `ask`: does the owner hold the same state, with this tombstone?
+ * - `mark`: no older state of the key can come back, so mark the record for removal.
  * - `remove`: all owners have marked the record, so remove it.
  */
 export const reapSteps = ["ask", "mark", "remove"] as const;

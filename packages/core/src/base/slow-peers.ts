@@ -29,11 +29,14 @@ const LATE = { floorMs: 50, timesOthers: 4, timesOwn: 2 };
 const STEP_MAX_MS = 100;
 const OWN_DELAY_HALF_LIFE_MS = 500;
 /**
- * While a peer is under suspicion, `count` other peers are pinged as a baseline. That happens every `openMs` until the
- * peer is judged slow, and every `decidedMs` afterwards.
+ * While a peer is suspected of being slow, `count` other peers are pinged too, as a baseline for comparison. That
+ * happens every `openMs` until the peer is judged slow, and every `decidedMs` afterwards.
  */
 const CONTROLS = { count: 2, openMs: 200, decidedMs: 1_000 };
-/** When this process has sent no request for so long, and has heard of no slow peer, it forgets its verdicts and stops pinging. */
+/**
+ * When this process has sent no request and heard of no slow peer for this long, it stops pinging its peers, and
+ * forgets which of them it had judged slow.
+ */
 const WATCH_MS = 10_000;
 /**
  * The budget for hedged reads, which repeat a waiting read at a second peer. Each read adds `perRead` to it, and each
@@ -44,8 +47,8 @@ const HEDGES = { perRead: 1 / 20, max: 256 };
 export class SlowPeers {
   readonly #options: SlowPeersOptions;
   /**
-   * The peers that have a timed request, a ping in flight, or a verdict to follow up. The timer runs only while there
-   * are any.
+   * The peers that the timer must check for slowness: those with a request whose response time is being measured, with
+   * a ping in flight, or that were judged late or slow. The timer runs only while there are any.
    */
   readonly #watched = new Set<Promptness>();
   #isTicking = false;
@@ -58,14 +61,14 @@ export class SlowPeers {
   #own = { delayMs: 0, atMs: 0 };
   #watchUntilMs = 0;
   #hedges = HEDGES.max;
-  /** When this process last sent a request that was timed. */
+  /** When this process last sent any peer a request whose response time it measured. */
   usedAtMs = -Infinity;
 
   constructor(options: SlowPeersOptions) {
     this.#options = options;
   }
 
-  /** Creates the record of one peer. */
+  /** Creates the object that tracks how promptly one peer responds. `line` is how that peer is pinged. */
   add(line: PeerLine): Promptness {
     const peer: Promptness = new Promptness(line, this.#options.clock, () => this.#watch(peer));
     return peer;

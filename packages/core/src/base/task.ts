@@ -38,8 +38,12 @@ export interface Wait {
 export type Task<T = void> = Generator<Wait, T, unknown>;
 
 /**
- * Lets a task wait for an operation that takes a callback. `what` describes the wait for operators. For example: `const
- * reply = yield* waitFor("n2", (done) => peers.askWithin("n2", message, 500, done))`.
+ * Lets a task wait for an operation that takes a callback, and returns what the callback receives. `what` is a text
+ * that shows operators what the task is waiting for. For example:
+ *
+ * ```ts
+ * const reply = yield* waitFor("n2", (done) => peers.askWithin("n2", message, 500, done));
+ * ```
  */
 export function* waitFor<T = void>(
   what: string | undefined,

@@ -1,6 +1,6 @@
 /** The path of one request through the cluster. It is returned for `?explain=true`, and logged for slow requests. */
 
-/** The text of the log's lines about slow requests. Each also has the request's trace. */
+/** The message under which a slow request is logged. Each such log line also has the request's trace. */
 export const SLOW_REQUEST = "slow request";
 
 /**

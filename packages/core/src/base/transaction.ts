@@ -81,8 +81,9 @@ export function transactionRefusal(
         `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`,
         "too-large",
       );
-    // Detect a key that is named twice. In an ordered bucket, no sort key and the empty sort key name the same item. In
-    // any other bucket they are kept apart, because the sort key is refused later with its own error.
+    // Detect two operations on the same key. In an ordered bucket, a missing sort key and the empty sort key name
+    // the same item. In any other bucket the two are not treated as equal, because a sort key is refused there later,
+    // with its own error.
     const name = JSON.stringify([bucket, key, isOrdered?.(bucket) === false ? operation.sort : sort]);
     const earlier = named.get(name);
     if (earlier !== undefined)

@@ -175,10 +175,12 @@ function writeEntries(writer: Writer, entries: readonly GossipEntry[], after: nu
 }
 
 /**
- * Reads a list of entries whose versions are encoded as differences, starting from `after`.
+ * Reads a list of gossip entries. Each entry's version is encoded as the difference from the one before, starting from
+ * `after`.
  *
- * `stepMin` is 1 for a delta, in which each version must be higher than the one before. It is 0 for a snapshot, which
- * may begin with several entries of version 0: those inherited from before the publisher's last restart.
+ * `stepMin` is the smallest difference allowed for the first entries. It is 1 in a gossip message, where each version
+ * must be higher than the one before. It is 0 in a snapshot on disk, which may begin with several entries of version 0:
+ * those left from before the publishing member's last restart.
  */
 function readEntries(reader: Reader, after: number, stepMin: 0 | 1): GossipEntry[] {
   const count = reader.count(ENTRY_BYTES_MIN);
@@ -194,8 +196,8 @@ function readEntries(reader: Reader, after: number, stepMin: 0 | 1): GossipEntry
     if (value.length > limits.gossipValueBytesMax)
       throw new MalformedError(`a gossiped value of ${value.length} bytes`);
     const step = reader.uvarint();
-    // Versions must rise strictly. The only exception are the leading entries of a snapshot, which may all have version
-    // 0.
+    // Each entry's version must be higher than the one before. Only in a snapshot from disk may the first entries
+    // all have version 0.
     if (step < (version > 0 ? 1 : stepMin)) throw new MalformedError("versions that do not rise");
     version += step;
     if (!Number.isSafeInteger(version)) throw new MalformedError("a version above 2^53 - 1");

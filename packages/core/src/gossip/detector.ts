@@ -31,8 +31,9 @@ const MANY_MEMBERS = 100;
 const SUSPECT_INTERVALS_MIN_AMONG_MANY = 5;
 
 /**
- * The prior for the statistics of heartbeat intervals, which matters until enough real ones were seen. The configured
- * interval counts as this many samples, with a standard deviation of `PRIOR_DEVIATION_INTERVALS` intervals.
+ * Until enough intervals between a member's heartbeats were measured, their mean and deviation rest on an assumption (a
+ * prior). The configured interval counts as this many measurements, with a standard deviation of
+ * `PRIOR_DEVIATION_INTERVALS` times that interval.
  */
 const PRIOR_SAMPLES = 5;
 const PRIOR_DEVIATION_INTERVALS = 0.5;
@@ -91,7 +92,10 @@ export class FailureDetector {
     if (!wasExpected && intervalMs < DOWN_INTERVALS_MIN * this.#intervalMs) this.#learn(watch, intervalMs);
   }
 
-  /** Starts watching an instance known from disk, as if a heartbeat had arrived now. */
+  /**
+   * Starts watching a member that this node knows from its disk, but has not heard from yet. The member's silence is
+   * counted from now, as if a heartbeat had just arrived.
+   */
   expect(instance: number, nowMs: number): void {
     if (!this.#watches.has(instance)) this.#watches.set(instance, this.#newWatch(nowMs - this.#stalledMs, undefined));
   }

@@ -48,8 +48,8 @@ export function fillDeltas(missing: readonly Missing[], budgetBytes: number, rng
     if (headBytes > left) break;
     const one: OpenDelta = { head, pending: origin.after(after), taken: 0 };
     const [first] = one.pending;
-    // A delta without entries is still useful, because its header tells the peer that the publishing member has
-    // restarted.
+    // A delta (one member's entries that the peer lacks) is sent even if it has no entries, because its header tells
+    // the peer that this member has restarted.
     const cost = headBytes + (first === undefined ? 0 : entryBytes(first, after));
     if (cost > left) continue;
     left -= cost;

@@ -43,8 +43,9 @@ export interface Delta {
   readonly boot: number;
   readonly heartbeat: number;
   /**
-   * After a restart, a member first publishes again all entries that it keeps across restarts. This is the version of
-   * the last of these. Once a receiver has reached it, it drops what is left from before the restart.
+   * After a restart, a member first publishes again all gossip entries that it keeps across restarts. This is the
+   * version of the last of these entries. Once a receiver has all entries up to this version, it drops the member's
+   * remaining entries from before the restart.
    */
   readonly base: number;
   /**
@@ -62,7 +63,10 @@ export interface Delta {
  */
 export interface Syn {
   readonly kind: "syn";
-  /** The sender's own digest, also when it is outside the range. */
+  /**
+   * The digest of the sender's own gossip entries. It is sent even if the sender's instance ID is outside the range
+   * from `from` to `to`, which `digests` covers.
+   */
   readonly self: Digest;
   readonly from: number;
   readonly to: number;
@@ -71,8 +75,9 @@ export interface Syn {
 
 /**
  * The second message of a gossip round, in response to a `Syn`. `deltas` has the entries that the round's initiator is
- * missing. `digests` covers the members of which the initiator knows more, to request those entries, and the members of
- * which it has an older heartbeat.
+ * missing. `digests` says how much the responder knows of two kinds of member: those of which the initiator has newer
+ * entries, so that it sends them, and those of which the initiator has an older heartbeat, so that it learns the newer
+ * one.
  */
 export interface Ack {
   readonly kind: "ack";

@@ -43,7 +43,7 @@ export class Origin {
   #heartbeat = 0;
   #version = 0;
   #inherited = 0;
-  /** The size of all keys and values. */
+  /** The total size of the keys and values of this member's gossip entries. */
   #bytes = 0;
 
   private constructor(
@@ -53,8 +53,9 @@ export class Origin {
   ) {}
 
   /**
-   * Creates this node's own gossip entries at startup. It first publishes again the entries that it keeps across
-   * restarts (`republished`), and `base` becomes the version of the last of them.
+   * Creates the set of gossip entries that this node itself publishes, at startup. The entries that the node keeps
+   * across restarts (`republished`) are published again first. `base` becomes the version of the last of them, which
+   * tells peers when they have received them all.
    */
   static start(instance: number, boot: number, republished: ReadonlyMap<string, Uint8Array>): Origin {
     const origin = new Origin(instance, boot, republished.size);
@@ -71,9 +72,9 @@ export class Origin {
   }
 
   /**
-   * Creates the state for a member that is new or has restarted, from the header of its first `delta`. The entries
-   * known from before the restart (`earlier`) are kept with version 0 until the member has republished its own. The
-   * delta's entries are not applied yet.
+   * Creates the set of gossip entries for a member that is new or has restarted, from the header of the first `delta`
+   * received since. The entries known from before the restart (`earlier`) are kept with version 0, until all that the
+   * member publishes again has arrived. The delta's own entries are not applied yet.
    */
   static succeeding(earlier: Origin | undefined, delta: Delta): Origin {
     const origin = new Origin(delta.instance, delta.boot, delta.base);
@@ -160,7 +161,7 @@ export class Origin {
       const problem = this.#sizeProblem(entry) ?? judge(entry.key, entry.value);
       if (problem !== undefined) return `${entry.key}: ${problem}`;
       const known = this.get(entry.key);
-      // Copy the value: as a slice it would keep the whole message in memory.
+      // Copy the entry's value. It is a view of the received gossip message, and would keep all of that in memory.
       const value = entry.value.slice();
       this.#put({ key: entry.key, value, version: entry.version });
       if (known === undefined || !equalBytes(known, value))
@@ -171,9 +172,9 @@ export class Origin {
   }
 
   /**
-   * Replaces false entries, using a delta that the publishing member has sent itself, and that begins at its first
-   * version. A faulty member may have relayed a wrong value under a real version number (I165). Digests compare only
-   * version numbers, so ordinary gossip would never find that difference.
+   * Replaces false gossip entries of this member with the true ones from a delta that the member has sent itself, and
+   * that begins at its first version. A faulty third member may have relayed a wrong value under a real version number
+   * (I165). Gossip compares only version numbers, so ordinary rounds would never find that difference.
    */
   correct({ entries }: Delta, changes: Change[], judge: EntryJudge): void {
     const own = new Map(entries.map((entry) => [entry.version, entry]));
@@ -182,9 +183,9 @@ export class Origin {
     const isRight = (entry: GossipEntry): boolean => {
       const said = own.get(entry.version);
       if (said !== undefined) return said.key === entry.key && equalBytes(said.value, entry.value);
-      // The publisher lists no entry with this version. If the version is beyond the delta, it cannot be judged.
-      // Otherwise the entry is false if the publisher has the same key at a lower version: it has taken the number of
-      // an entry that was replaced since.
+      // The member's own delta has no entry with this entry's version. If that version is beyond the delta's end,
+      // the entry cannot be judged, and is kept. Otherwise it may be an old value of its key, which the member has
+      // replaced since. But if the member lists that key at a lower version, the entry must be false.
       return entry.version > last || entry.version < (ownVersions.get(entry.key) ?? Infinity);
     };
     const kept = [...this.#entries.values()].filter(isRight);

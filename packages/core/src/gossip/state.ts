@@ -35,19 +35,27 @@ export interface GossipOptions {
 
 export interface GossipJudge {
   readonly entry: EntryJudge;
-  /** Whether an instance can have been started this many times by now. */
+  /**
+   * Whether it is plausible that a member has been started `boot` times by now. Gossip that claims an implausible count
+   * is ignored.
+   */
   readonly isPossibleBoot: (boot: number) => boolean;
   /**
-   * Judges who has published entries under this node's own instance ID, by their value of {@link START_KEY}. `copy`
-   * means another process that runs on a copy of this data directory. `own` (the value is from a start of this very
-   * directory) and `forged` both mean that another member has made a false claim.
+   * Called when a peer has gossip entries under this node's own instance ID. `mark` is the value of their entry
+   * {@link START_KEY}, which proves who published them.
+   *
+   * - `copy`: another process that runs on a copy of this data directory.
+   * - `own`: the proof is from a real start of this very directory, so any entries that this node has not published
+   *   were added falsely by another member.
+   * - `forged`: the proof is not genuine, so another member has made up the entries.
    */
   readonly start: (mark: Uint8Array | undefined) => "own" | "copy" | "forged";
 }
 
 /**
- * The key of the first entry that a member publishes after each start. Its value is a proof that only that member's
- * data directory can create, by which the member tells its own starts from those of a copy, and from forgeries.
+ * The key of the first gossip entry that a member publishes after each start. Its value is a proof that can be created
+ * only with that member's data directory. When the member finds unknown entries under its own instance ID, this proof
+ * tells it whether they come from its own start, from a process on a copy of the directory, or from a forger.
  */
 export const START_KEY = "state/start";
 
@@ -60,8 +68,8 @@ const UNKNOWN = { boot: 0, heartbeat: 0, version: 0 };
 const BELIEVER: GossipJudge = { entry: () => undefined, isPossibleBoot: () => true, start: () => "copy" };
 
 /**
- * What a received gossip message has changed. Entries in `changes` that must survive a restart have to be stored,
- * through the `snapshot` of their instance, before they are acted on.
+ * What this node has learned from a received gossip message. If an entry in `changes` must survive a restart, the
+ * caller has to store a `snapshot` of the publishing member's entries before it acts on that entry.
  */
 export interface News {
   readonly changes: readonly Change[];
@@ -108,7 +116,7 @@ export class GossipState {
   readonly #messageBytesMax: number;
   readonly #valueBytesMax: number;
   readonly #origins = new Map<number, Origin>();
-  /** The known instances in ascending order. */
+  /** The instance IDs of all members whose gossip entries this node knows, in ascending order. */
   readonly #order: number[] = [];
 
   constructor(options: GossipOptions) {
@@ -143,7 +151,10 @@ export class GossipState {
     return this.#self.publish(key, value);
   }
 
-  /** Whether this node may publish another entry of that size. */
+  /**
+   * Whether this node can publish this gossip entry without exceeding its limits on the number and total size of
+   * entries.
+   */
   hasRoom(key: string, value: Uint8Array): boolean {
     const isCounted = this.#self.has(key) || this.#self.size < limits.gossipEntriesMax;
     return isCounted && this.#self.bytes + key.length + value.length <= limits.gossipOriginBytesMax;
@@ -155,9 +166,9 @@ export class GossipState {
   }
 
   /**
-   * Publishes all of this node's entries again under a higher count of starts, as if it had restarted. Peers then drop
-   * false data that a faulty member has spread in this node's name. `boot` must be on disk already, and `mark` is the
-   * new value of {@link START_KEY}.
+   * Publishes all of this node's gossip entries again under a higher count of starts (`boot`), as if the node had
+   * restarted. Peers then drop false entries that a faulty member has spread in this node's name. `boot` must be on
+   * disk already. `mark` is the new value of {@link START_KEY}, the entry that proves who published the others.
    */
   reincarnate(boot: number, mark: Uint8Array): void {
     assert(boot > this.#self.boot, "a boot rises");
@@ -207,8 +218,9 @@ export class GossipState {
   }
 
   /**
-   * Loads the members' gossiped entries from snapshots on disk. Skips this node's own entries, which the option
-   * `republish` supplies, and snapshots that are not newer than what is known already.
+   * Loads the members' gossip entries from snapshots on disk. Skips the snapshot of this node's own entries, because
+   * those were passed to the constructor as `republish`. Also skips snapshots that are not newer than what is known
+   * already.
    */
   restore(snapshots: Iterable<OriginSnapshot>): void {
     for (const snapshot of snapshots) {
@@ -218,7 +230,7 @@ export class GossipState {
     }
   }
 
-  /** Opens a round with a peer. */
+  /** Creates the first message of a gossip round, which tells a peer how much this node knows of each member. */
   syn(): Syn {
     const self = this.self;
     const budget = this.#messageBytesMax - HEAD_BYTES_MAX - digestBytes(self);
@@ -279,8 +291,9 @@ export class GossipState {
     for (const digest of [syn.self, ...syn.digests]) {
       mentioned.add(digest.instance);
       const mine = this.#compare(digest, news, missing, digest.instance === from);
-      // If the peer knows more under this node's instance ID than this node has published, request all of it. The first
-      // entry shows whether it comes from a copy of this data directory, or is a false claim.
+      // If the peer has newer gossip entries under this node's instance ID than this node has published, request
+      // them all. Their first entry (`START_KEY`) shows whether they come from a process on a copy of this data
+      // directory, or were forged.
       if (this.#isClaim(digest)) wanted.push({ instance: digest.instance, ...UNKNOWN });
       else if (isAhead(digest, mine)) wanted.push(mine);
       // From time to time, request all of the peer's own entries, to correct any that other members have relayed
@@ -293,8 +306,8 @@ export class GossipState {
       if (mentioned.has(instance) || !inRange(instance, syn.from, syn.to)) continue;
       missing.push({ origin: this.#origin(instance), after: 0 });
     }
-    // Deltas get the space that digests leave, and at least half of the message: heartbeats change every round and must
-    // not crowd out entries.
+    // The entries that the peer lacks (`deltas`) get the space in the reply that the digests leave, and at least
+    // half of it. Digests carry heartbeats, which change in every round and must not crowd out entries.
     const digests = [...rotated(wanted, this.#rng), ...rotated(newerHeartbeats, this.#rng)];
     const budget = this.#messageBytesMax - HEAD_BYTES_MAX;
     const reserved = fillDigests(digests, Math.floor(budget / 2)).bytes;
@@ -306,10 +319,10 @@ export class GossipState {
    * Compares a peer's digest of one member with what this node knows. Records a newer heartbeat in `news`, and adds to
    * `missing` the entries that the peer lacks. Returns this node's digest of that member.
    *
-   * `isOfPeer` says that the digest describes the peer itself. If this node knows more of the peer than the peer does,
-   * that data is false or comes from a copy. The peer then gets all of it, because the first entry shows who published
-   * it. It might never learn of it otherwise: if the data has a false address, others cannot reach the peer to send it
-   * their digests.
+   * `isOfPeer` says that the digest describes the peer itself. If this node has newer entries of the peer than the peer
+   * does, they are forged, or come from a copy of the peer's data directory. The peer is then sent all of them, because
+   * it needs the first one (`START_KEY`) to tell which is the case. The peer might never learn of these entries
+   * otherwise: if they give a false address for it, other members cannot start a gossip round with it.
    */
   #compare(digest: Digest, news: CollectedNews, missing: Missing[], isOfPeer = false): Digest {
     const { instance, boot, heartbeat, version } = digest;
@@ -321,8 +334,8 @@ export class GossipState {
   }
 
   /**
-   * Whether a peer's digest is about this node, and is ahead of what this node has really published. That means a false
-   * claim, or a running copy of this data directory.
+   * Whether a peer's gossip digest is about this node, and shows a later start, version or heartbeat than this node has
+   * really published. Then either some member has forged it, or another process runs on a copy of this data directory.
    */
   #isClaim({ instance, boot, heartbeat, version }: Digest): boolean {
     const self = this.#self;
@@ -331,17 +344,18 @@ export class GossipState {
   }
 
   /**
-   * Handles a delta that a peer has under this node's own instance ID. It may reveal a running copy of this data
-   * directory (`news.rival`), or a false claim (`news.claimedBoot`). A delta that lacks the first entry is ignored,
-   * because only that entry shows who published it.
+   * Handles gossip entries that a peer has sent under this node's own instance ID. They may reveal another process on a
+   * copy of this data directory (`news.rival`), or a forgery (`news.claimedBoot`). A delta that does not begin with the
+   * first entry (`START_KEY`) is ignored, because only that entry proves who published the others.
    */
   #hearOfSelf(delta: Delta, news: CollectedNews): void {
     if (delta.after > 0) return;
     const version = delta.entries.at(-1)?.version ?? 0;
     const mark = delta.entries.find(({ key }) => key === START_KEY)?.value;
     const isClaim = this.#isClaim({ ...delta, version });
-    // Check the start entry even if the delta is not ahead of this node. A member also sends those of earlier starts,
-    // to prove that this node's data directory is an old copy.
+    // Check the entry `START_KEY`, which proves who published the delta, even if the delta is not newer than what
+    // this node has published. A member may also send that entry from an earlier start, to prove that this node's data
+    // directory is an old copy.
     if ((isClaim || mark !== undefined) && this.#judge.start(mark) === "copy") news.rival = true;
     else if (isClaim) news.claimedBoot = Math.max(news.claimedBoot ?? 0, delta.boot);
   }
@@ -355,8 +369,8 @@ export class GossipState {
     if (known === this.#self) return this.#hearOfSelf(delta, news);
     let origin = known;
     if (origin === undefined || delta.boot > origin.boot) {
-      // The delta is from a start of the member that this node does not know yet, and lacks its first entries. Ignore
-      // it: a later round brings them from the beginning.
+      // The publishing member is new to this node, or has restarted, but the delta lacks the first entries that it
+      // has published since. Ignore the delta: a later gossip round brings the entries from the beginning.
       if (delta.after > 0) return;
       if (known === undefined && this.#origins.size >= limits.gossipOriginsMax) {
         news.problem ??= `more than ${limits.gossipOriginsMax} instances`;

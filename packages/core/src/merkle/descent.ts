@@ -48,9 +48,9 @@ export const QUESTIONS_AT_ONCE = 64;
 export const LISTED_KEYS_MAX = 16_384;
 
 /**
- * The most keys that are listed for one node of a Merkle tree with overfull leaves, as the items of an ordered key
- * cause. For a node with more keys, the response has the sums of its children instead, so that all responses fit into
- * one message.
+ * The most keys that are listed for one node of a Merkle tree that has overfull leaves. (Leaves become overfull when
+ * one key of an ordered bucket has many items.) For a tree node with more keys, the response has the hash values of its
+ * children instead, so that all responses fit into one message.
  */
 const ITEMS_LISTED_MAX = 2_048;
 
@@ -101,7 +101,8 @@ export class Descent {
 
   #compare(prefix: Prefix, theirs: readonly bigint[]): void {
     if (!this.#canDescend(prefix)) return;
-    // If this node is a leaf of the local tree, there are no local sums for its children, so treat all as different.
+    // If this tree node is a leaf in the local Merkle tree, there are no local hash values for its children to
+    // compare with, so treat all children as different.
     const isUnknown = isLeaf(this.forest, prefix);
     for (const [index, sum] of theirs.entries()) {
       const child = childOf(prefix, index);
@@ -127,7 +128,8 @@ export function answerTo(
     question.level < LEVEL_MAX &&
     (tree.hasSubtrees || tree.hasFullLeaves) &&
     tree.keysAt(question) > ITEMS_LISTED_MAX;
-  // Refuse to list a leaf with too many keys. It is about to get a subtree, into which a later comparison can descend.
+  // Refuse to list the keys of a leaf that has too many. The leaf is about to be subdivided by a subtree, into which
+  // a later comparison can descend.
   if (isLeaf(forest, question)) return isLong ? undefined : "list";
   if (question.keys && !isLong) return tree === undefined ? undefined : "list";
   const sums = Array.from({ length: FANOUT }, (_, index) => forest.sum(partitions, childOf(question, index)));
@@ -150,8 +152,9 @@ export function differencesOf(mine: readonly KeyDigest[], theirs: readonly KeyDi
 }
 
 /**
- * Whether each of the compared `partitions` that the prefix spans has a hash tree. False if the prefix lies within a
- * partition that is not being compared, which only a faulty member would ask about.
+ * Whether this node has a Merkle tree for each of the compared `partitions` that lies under the tree node `prefix`.
+ * Also false if that tree node lies within a partition that is not being compared, which only a faulty member would ask
+ * about.
  */
 function hasTrees(forest: Forest, partitions: PartitionSet, prefix: Prefix): boolean {
   const { from, to } = partitionsUnder(prefix, forest.partitionBits);

@@ -10,18 +10,18 @@ import { BITS_PER_LEVEL, hashesUnder, partitionsUnder, ROOT, type Prefix } from 
 import { NO_DIGEST, Sum } from "./sum.js";
 
 /**
- * A Merkle tree that is being built while writes continue, from a paged scan of the store's index. It covers a
- * partition, or the keys below one tree node.
+ * A Merkle tree that is being built while writes continue. It covers a partition, or the keys below one tree node. The
+ * keys come from a scan of the store's index, page by page in the order of their hashes.
  *
- * Keys of finished pages are in the tree already, so a write of such a key updates the tree. A write of a later key is
- * remembered until the current page ends, and overrides what the scan found for that key.
+ * Keys of finished pages are in the tree already, so a write of such a key updates the tree. A write of a key that the
+ * scan has not finished with is remembered until the current page ends, and overrides what the scan found for that key.
  */
 class Build {
   #tree: HashTree | undefined;
   #scanned: { readonly hash: bigint; readonly digest: bigint }[] = [];
   /**
-   * The keys that were written since the current page of the scan began: for each key hash, the digest after its latest
-   * write.
+   * The tree is built from a paged scan of the store's index. These are the keys that were written since the current
+   * page began: for each key hash, the digest after its latest write.
    */
   readonly #written = new Map<bigint, bigint>();
   readonly #range: { from: bigint; to: bigint };
@@ -52,8 +52,8 @@ class Build {
   }
 
   /**
-   * Ends a page of the scan, and adds its keys to the tree. `next` is the first hash of the following page, and is left
-   * out when the scan is complete.
+   * Ends a page of the index scan from which the Merkle tree is built, and adds the page's keys to the tree. `next` is
+   * the first key hash of the following page, and is left out when the scan is complete.
    */
   endPage(next = this.#range.to + 1n): HashTree {
     const keys = Math.max(next <= this.#range.to ? this.expected : 0, this.#scanned.length + this.#written.size);
@@ -106,22 +106,27 @@ export class Forest {
     this.#builds.set(partition, new Build(sharedBits, expected, node));
   }
 
-  /** Adds a key that the index scan found. */
+  /**
+   * Adds a key to the Merkle tree that is being built for the partition. The scan of the store's index calls this for
+   * each key that it finds.
+   */
   found(partition: number, hash: bigint, digest: bigint): void {
     if (digest !== NO_DIGEST) this.#buildOf(partition).found(hash, digest);
   }
 
   /**
-   * Reports that the index scan for the partition's new tree has finished a page, and will continue at the hash `next`.
+   * Reports that the scan of the store's index, from which the partition's new Merkle tree is built, has finished a
+   * page. The scan will continue at the key hash `next`.
    */
   pause(partition: number, next: bigint): void {
     this.#buildOf(partition).endPage(next);
   }
 
   /**
-   * Completes a build after its index scan has ended. The new tree replaces the partition's old one or, if it was built
-   * for one overfull leaf, becomes that leaf's subtree. Returns false if the old tree disagrees with the scan, which
-   * means that it was wrong.
+   * Completes the Merkle tree that was being built for the partition, after the scan of the store's index has ended.
+   * The new tree replaces the partition's old one. If it was built only for the keys of one overfull leaf, it becomes
+   * that leaf's subtree instead. Returns false if the old tree disagrees with the scan, which means that the old tree
+   * was wrong.
    */
   finish(partition: number): boolean {
     const build = this.#buildOf(partition);

@@ -1,9 +1,10 @@
 /**
  * The Merkle tree of one partition (Dynamo §4.7). A tree node's value is a sum over all keys with one hash prefix
- * (sum.ts). Only the leaves and the root are stored, so a write updates one leaf and the root. Inner nodes are added up
- * when a comparison asks for them, which it does only for the few that differ.
+ * (sum.ts). Only the leaves and the root are stored, so a write updates one leaf and the root. The value of an inner
+ * node is added up from its leaves when a comparison asks for it, which happens only where two trees differ.
  *
- * The items of an ordered key all fall into a few leaves. Such an overfull leaf gets a subtree of its own (I402).
+ * In an ordered bucket, the hashes of all items of one key begin alike, so these items fall into a few leaves. Such an
+ * overfull leaf is subdivided by a subtree of its own (I402).
  */
 import { assert } from "../base/assert.js";
 import { high32 } from "../base/bytes.js";
@@ -22,8 +23,9 @@ export const LEAF_KEYS_MAX = 32;
 const CROWDED_KEYS = 2 * LEAF_KEYS_MAX;
 
 /**
- * A leaf with more keys than this is *full*, and gets a subtree of its own. Evenly spread hashes never put so many keys
- * into one leaf, but the items of an ordered key do.
+ * A leaf of a Merkle tree with more keys than this is *full*, and is subdivided by a subtree of its own. Evenly spread
+ * hashes never put so many keys into one leaf. But in an ordered bucket, the hashes of all items of one key begin
+ * alike.
  */
 const FULL_LEAF_KEYS = 8 * LEAF_KEYS_MAX;
 /**
@@ -99,8 +101,8 @@ export class HashTree {
     if (prefix.level !== tree.level || prefix.level === LEVEL_MAX || subtree.#keys <= FULL_LEAF_KEYS) return;
     const leaf = tree.#leafAt(prefix);
     if (tree.#subtrees.has(leaf)) return;
-    // The subtree was sized before the leaf filled up during the scan, and is no deeper than the leaf. Queue the leaf
-    // for another build.
+    // The subtree's depth was chosen before the leaf had filled up, and it does not subdivide the leaf at all. Queue
+    // the leaf, so that a deeper subtree is built for it.
     if (subtree.level === prefix.level) return void this.#full.push(prefix);
     tree.#subtrees.set(leaf, subtree);
     tree.#keysBelow += subtree.#keys;
@@ -117,8 +119,8 @@ export class HashTree {
   }
 
   /**
-   * The number of keys with this prefix, which must lie within the partition. For a prefix below a leaf, it is the
-   * number of keys in that whole leaf.
+   * The number of keys whose hashes begin with this prefix, which must lie within the tree's partition. For a prefix
+   * that is longer than a leaf's, it is the number of keys in that whole leaf.
    */
   keysAt(prefix: Prefix): number {
     const tree = this.#holderOf(prefix);
@@ -144,7 +146,10 @@ export class HashTree {
     this.#add(high32(hash), (now.high - old.high) | 0, (now.low - old.low) | 0, gained, this.#full);
   }
 
-  /** Adds the sum over the partition's keys with this prefix, which must not be below the leaves. */
+  /**
+   * Adds to `sum` the value of the tree node `prefix`, counting only this partition's keys. The prefix must not be
+   * longer than those of the leaves.
+   */
   addTo(sum: Sum, prefix: Prefix): void {
     if (prefix.level * BITS_PER_LEVEL <= this.partitionBits) return sum.add(this.#root);
     const tree = this.#holderOf(prefix);

@@ -12,7 +12,10 @@
 
 import { high32, joined, low32 } from "../base/bytes.js";
 
-/** The digest of a key that counts as absent: it has no state, or its tombstone is being reaped. */
+/**
+ * The digest that stands for a key which is absent from the Merkle tree: the key has no state, or its tombstone is
+ * marked for garbage collection.
+ */
 export const NO_DIGEST = 0n;
 
 export class Sum {

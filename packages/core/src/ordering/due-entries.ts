@@ -9,13 +9,14 @@ import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
 import { spanUnder } from "./span.js";
 
 /**
- * A bucket's entries for expiry and garbage collection are divided into *lanes*, each sorted by time. In the lane
- * `dead`, an entry's time is when the record may be garbage collected. In all others it is when a value expires, and
- * the lane determines how much later the garbage collector reads the record (`reapDelayMs`). So one entry serves both
- * for counting expired values and for collecting them.
+ * The sorted index has entries that say when values expire and when records may be garbage collected. Each bucket's
+ * entries are divided into these *lanes*, each sorted by time. In the lane `dead`, an entry's time is when the record
+ * may be garbage collected. In all others it is when a value expires, and the lane determines how much later the
+ * garbage collector reads the record (`reapDelayMs`). So one entry serves both for counting expired values and for
+ * collecting them.
  *
- * A record that must stay after a large value in it has expired gets a further entry, in `value` or `edit`. That entry
- * makes the garbage collector remove just the value.
+ * A record that must stay after a large value in it has expired gets a further entry, in the lane `value` or `edit`.
+ * That entry makes the garbage collector remove just the value.
  */
 export const lanes = { dead: 0, register: 1, soon: 2, late: 3, kept: 4, value: 5, edit: 6 } as const;
 const SKEW_MS = limits.clockSkewMaxMs;
@@ -30,8 +31,9 @@ export function reapDelayMs(lane: number): number {
 }
 
 /**
- * Bit flags for the statistics in which a record is counted. A record's entry in the index space `open` has its initial
- * flags, and each of its entries in `due` has the flags that change at that entry's time.
+ * Bit flags for the statistics in which a record is counted. Expiries change these without any write, so the sorted
+ * index stores both the initial flags (in the record's entry in the part `open`) and the flags that change at each
+ * later time (in its entries in the part `due`).
  *
  * - `dead`: reads show no value.
  * - `conflict`: reads show several values.
@@ -52,13 +54,16 @@ export interface Due {
   readonly atMs: number;
   readonly traits: number;
   /**
-   * When the record's newest version was written, for reports on garbage collection. It is 0 in entries that are never
-   * reported.
+   * When the record's newest version was written, so that reports can tell how long the record has waited for garbage
+   * collection. It is 0 in index entries for which that is never reported.
    */
   readonly sinceMs: number;
 }
 
-/** The offsets of an entry's fields, counted from its lane byte. `GAP` is their total size. */
+/**
+ * The offsets of the fields in an index entry for an expiry or a garbage collection, counted from its first field, the
+ * byte for `Due.lane`. `GAP` is the total size of all fields.
+ */
 const TIME = 1;
 const PARTITION = 7;
 const TRAITS = 9;
@@ -95,8 +100,9 @@ export function idInDue(entry: Uint8Array): Uint8Array {
 }
 
 /**
- * A bound for reading the sorted index: it lies in the same bucket and lane as `entry`, just before all entries whose
- * time is `atMs` or later. With Infinity, it is the end of that lane.
+ * A bound for reading the expiry entries of the sorted index, which are grouped by bucket and lane (see {@link lanes}),
+ * and then sorted by time. The bound lies in the same group as `entry`, just before all entries whose time is `atMs` or
+ * later. With Infinity, it is the end of that group.
  */
 export function cutInLane(entry: Uint8Array, atMs: number): Uint8Array {
   const at = slashOf(entry) + 2;

@@ -62,8 +62,9 @@ function hex(bits: number): string {
 }
 
 /**
- * Truncates a string for an index key. It keeps the first character that exceeds `indexStringBytesMax`, the limit for
- * strings in a query. So a truncated string never equals a string that a query asks for.
+ * Truncates a long string for use in the key of a secondary index. Strings in a query may have at most
+ * `indexStringBytesMax` bytes. The truncated string is one character longer than that allows, so it never equals a
+ * string that a query asks for.
  */
 function shortened(text: string): string {
   const bytesMax = sharedLimits.indexStringBytesMax;
@@ -78,9 +79,10 @@ function shortened(text: string): string {
 }
 
 /**
- * Converts a filter's `prefix`, `start` and `end` into bounds on the part of the index key that follows those in
- * `equal`. Without a `prefix`, the character for the bounds' type serves as one, so that only values of that type
- * match.
+ * Converts the `prefix`, `start` and `end` of an index query into bounds on one encoded part of the index key: the
+ * first part that the filter's `equal` does not fix. Each encoded part begins with a character that names its value's
+ * type. If the filter has no `prefix`, that character of `start` or `end` is used as the prefix, so that only values of
+ * the same type match.
  */
 export function boundsOfFilter({
   prefix,

@@ -36,8 +36,9 @@ export function idAt(position: Uint8Array): Uint8Array {
 }
 
 /**
- * The id, hash and partition of the item at a position of a scan. An item's hash normally takes two hash computations.
- * But the position begins with the upper 16 bits, which depend on the key alone, so one is enough here.
+ * The id, hash and partition of the item at a position of a scan. An item's hash normally takes two hash computations:
+ * one of its key for the upper 16 bits, and one of its whole id for the rest. But the position begins with those 16
+ * bits, so one computation is enough here.
  */
 export function keyAt(primitives: Primitives, partitions: number, position: Uint8Array): KeyId {
   const group = groupAt(position);

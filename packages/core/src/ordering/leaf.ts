@@ -14,13 +14,16 @@ const OBJECT_BYTES = 200;
 export class Leaf {
   readonly #bytes: Uint8Array;
   readonly #shared: number;
-  /** The offset at which the next entry is appended. Removed entries leave gaps before it. */
+  /**
+   * The offset in the leaf's byte array at which the next entry is appended. Removed entries leave gaps before this
+   * offset.
+   */
   #end: number;
   count = 0;
 
   /**
-   * Creates an empty leaf with `room` bytes for entries. All its entries must begin with the first `shared` bytes of
-   * `model`.
+   * Creates an empty leaf (a block of a `SortedSet`) with `room` bytes for entries. All its entries must begin with the
+   * first `shared` bytes of `model`, and the leaf stores this prefix only once.
    */
   constructor(model: Uint8Array, shared: number, room: number) {
     this.#bytes = new Uint8Array(shared + room);
@@ -67,7 +70,7 @@ export class Leaf {
     return this.#shared + this.#u16(this.#offsetOf(index));
   }
 
-  /** Copies an entry into `target`, which must have its length. */
+  /** Copies the entry at `index` into `target`, which must be exactly as long as the entry. */
   read(index: number, target: Uint8Array): Uint8Array {
     const bytes = this.#bytes;
     const shared = this.#shared;

@@ -41,8 +41,9 @@ export type ListName =
     ];
 
 /**
- * The bytes FF FF 01 in base64url. The cursor of a list of keys, without its checksum, is these bytes followed by the
- * cursor that `entries` would have. No cursor of release 0.2 begins like this, so the two can be told apart.
+ * The bytes FF FF 01 in base64url. They begin the cursor of a listing of keys without values, not counting its
+ * checksum. The rest is the cursor that a listing with values (`entries`) would have. Release 0.2 used another kind of
+ * cursor, which never begins with these bytes, so the two can be told apart.
  */
 export const KEY_CURSOR_MARK = "__8B";
 /**
@@ -78,8 +79,8 @@ export function bareCursor(list: ListName, cursor: string): string | undefined {
 }
 
 /**
- * The cursor, without a checksum, from which a listing of `entries` continues after the given result. Only the items of
- * an ordered bucket have a sort key.
+ * The cursor from which a listing of keys with their values (`entries`) continues after the given result. The cursor
+ * does not have its checksum yet. `sort` is undefined unless the bucket is ordered.
  */
 export function cursorBehindEntry(
   primitives: Primitives,

@@ -10,15 +10,20 @@ import { spaces } from "./spaces.js";
 import { spanUnder, type Span } from "./span.js";
 
 /**
- * The kinds of entry in the index space `open`. `conflict` is for a key with several versions, and `unfinished` for a
- * register with a transaction's intent or unpublished stream changes. `swept` belongs to no record: it says that the
- * records of a deleted bucket were all removed (tombstones/swept-marks.ts).
+ * The kinds of entry in the part of the sorted index called `open`:
+ *
+ * - `conflict`: a key with several versions.
+ * - `unfinished`: a register that has a transaction's pending write (an intent), or changes that are not yet published
+ *   to its table's stream.
+ * - `swept`: belongs to no record, and says that all records of a deleted bucket were removed
+ *   (tombstones/swept-marks.ts).
  */
 export const openKinds = { conflict: 0, unfinished: 1, swept: 2 } as const;
 
 /**
- * One range of the sorted index that covers two adjacent spaces: all of `due` (expiries and garbage collection), and
- * the entries of `open` that belong to records (conflicts and unfinished work).
+ * The range of the sorted index that lists all records for which something is pending. It covers two adjacent parts of
+ * the index: all of `due` (expiries and garbage collection), and those entries of `open` that belong to records
+ * (conflicts, and unfinished transactions or stream changes).
  */
 export const ALL_PENDING: Span = {
   from: /* @__PURE__ */ Uint8Array.of(spaces.due),
@@ -60,8 +65,8 @@ const ESCAPE = 1;
 const writer = /* @__PURE__ */ new Writer(noText);
 
 /**
- * The range of the sorted index that holds the entries of one of the `openKinds`, for all ids that begin with
- * `idPrefix`.
+ * The range of the sorted index that holds the entries of one of the `openKinds`, such as the keys in conflict, for all
+ * key ids that begin with `idPrefix`.
  */
 export function openSpan(kind: number, idPrefix: Uint8Array = new Uint8Array()): Span {
   writeHead(kind, idPrefix);
@@ -129,8 +134,9 @@ export function isConflict({ live, deleted }: Conflict, deletes: boolean): boole
 }
 
 /**
- * Begins an entry in the shared `writer` with its space, kind and key id. The bytes 0 and 1 in the id are escaped, so
- * that a 0 can end it. Entries then sort like their ids, even though more data follows.
+ * Writes the beginning of an entry of the sorted index into the shared `writer`: the byte for the part `open`, the
+ * entry's kind, and the key's id. The bytes 0 and 1 in the id are escaped, so that a 0 can end it. Entries then sort
+ * like their ids, even though more data follows.
  */
 function writeHead(kind: number, id: Uint8Array): void {
   writer.reset();

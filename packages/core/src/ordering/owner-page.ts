@@ -10,9 +10,10 @@ import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js
  * What an owner's page for a range query says about one item:
  *
  * - `value`: the item's state has values, which may have expired.
- * - `tombstone`: it has none. An owner may leave such an item out (decision 72). That is safe, because an item that
- *   only some owners list is read individually.
- * - `doubt`: only an individual read of this item can tell, for example because its record is damaged.
+ * - `tombstone`: the state has no value. An owner may leave such an item out of its page (decision 72). That is safe:
+ *   if another owner still lists a value for the item, the pages differ, and the coordinator reads that item
+ *   individually.
+ * - `doubt`: the owner cannot tell, for example because its record is damaged, so the item must be read individually.
  */
 const holdings = ["value", "tombstone", "doubt"] as const;
 export type Holding = (typeof holdings)[number];
@@ -98,8 +99,9 @@ export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerP
 }
 
 /**
- * Validates a page from another member: its items must be sorted and within the queried span, and its end must lie
- * beyond the span's start. With a page that makes no progress, a read would never end.
+ * Validates a page of range query results from another member. Its items must be sorted and within the queried span.
+ * The position at which the page ends must lie beyond the span's start, because a query that got pages without progress
+ * would never end.
  */
 export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): boolean {
   if (cut !== undefined && compareIn(span, span.reverse ? span.to : span.from, cut) >= 0) return false;
@@ -114,8 +116,8 @@ export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): bo
 
 export interface Merged {
   /**
-   * The items that may have a value. Those on which the owners differ have the holding `doubt`, and must be read
-   * individually.
+   * The items of the owners' merged pages that may have a value. An item on which the owners differ is marked `doubt`,
+   * and must be read individually.
    */
   readonly candidates: readonly PageEntry[];
   readonly cut: Uint8Array | undefined;
@@ -125,8 +127,9 @@ export interface Merged {
  * Merges several owners' pages of one range query. The result ends where the shortest page does, because beyond that, a
  * missing entry would not mean that the owner lacks the item.
  *
- * An item that is listed only as a tombstone is dropped. With `areRegisters`, that requires all pages to have the same
- * tombstone, because it may be a proposal on which consensus is never reached.
+ * An item that is listed only as a tombstone is dropped. In a strongly consistent bucket (`areRegisters`), it is
+ * dropped only if all pages have the same tombstone. A tombstone on just some owners may be a proposed delete on which
+ * consensus is never reached.
  */
 export function mergePages(span: Span, pages: readonly OwnerPage[], areRegisters: boolean): Merged {
   const cuts = pages.map(({ packed }) => packed.cut);

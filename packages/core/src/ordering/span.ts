@@ -15,8 +15,8 @@ export interface Span {
 }
 
 /**
- * A query's bounds on the bytes that follow a fixed head in each position. They must begin with `prefix`, be at least
- * `start`, and be less than `end`.
+ * The bounds of a range query. All positions that the query reads begin with the same bytes, which name, for example,
+ * the bucket and the key. The bytes after those must begin with `prefix`, be at least `start`, and be less than `end`.
  */
 export interface ByteBounds {
   readonly prefix: Uint8Array;
@@ -26,8 +26,8 @@ export interface ByteBounds {
 
 const ZERO = Uint8Array.of(0);
 /**
- * Appended to a prefix, these bytes give a bound above all positions with that prefix. UTF-8 text has no byte FF, and
- * where an id has one, no second one follows.
+ * Appended to a prefix, these bytes give a bound above all positions with that prefix, because no position continues
+ * with two bytes FF. UTF-8 text has no such byte, and a key's id never has two in a row.
  */
 const BEYOND = Uint8Array.of(0xff, 0xff);
 
@@ -107,8 +107,9 @@ const FORWARD = 1;
 const REVERSE = 2;
 
 /**
- * Encodes the cursor from which a read continues with the given remaining span. It holds the direction and the span's
- * starting bound, without the `head` with which all positions of this read begin.
+ * Encodes the cursor with which a client continues a paged read, given the span that remains to be read. The cursor
+ * holds the direction and the bound at which that span starts. It leaves out `head`, the prefix with which all
+ * positions of this read begin.
  */
 export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string {
   return encodeBase64url(
@@ -117,17 +118,17 @@ export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string 
 }
 
 /**
- * The cursor from which a read continues right after `position`. The position must be given without the common head of
- * the read's positions.
+ * The cursor with which a client continues a paged read right after `position`. Cursors leave out the prefix that all
+ * positions of a read share, so `position` must be given without that prefix.
  */
 export function cursorBehind(position: Uint8Array, reverse: boolean): string {
   return cursorOf({ from: concat(position, ZERO), to: position, reverse }, new Uint8Array());
 }
 
 /**
- * The part of `span` that remains to be read from a client's cursor on. `head` is the common prefix that the cursor
- * leaves out. Returns undefined if the text is not a cursor for a read in this direction. A cursor can only narrow the
- * span, and never widen it.
+ * The part of `span` that remains to be read when a client continues a paged read with `cursor`. `head` is the prefix
+ * that all positions of the read share, and that cursors leave out. Returns undefined if the text is not a cursor for a
+ * read in this direction. A cursor can only narrow the span, and never widen it.
  */
 export function restAt(span: Span, head: Uint8Array, cursor: string): Span | undefined {
   const bytes = decodeBase64url(cursor);

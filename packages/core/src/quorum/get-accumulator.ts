@@ -33,8 +33,9 @@ export type GetProgress = "waiting" | "answer" | "impossible";
 export interface RepairTarget {
   readonly member: string;
   /**
-   * Whether all *other* owners sent their state or proved absence. If so, the merged state contains every write that
-   * this member may have lost, and its record is complete after the repair.
+   * Whether all owners other than this member sent their state, or proved that they have none. If so, the merged state
+   * contains every write that this member may have lost. After the repair, the member can then stop treating its record
+   * as possibly incomplete.
    */
   readonly isComplete: boolean;
 }

@@ -38,7 +38,8 @@ export function neededReplies(quorum: QuorumArg, n: number, replicas: number): N
     case "quorum":
       return { kind: "needed", count: majority(replicas) };
     case "all":
-      // Without any replica the request must fail, not succeed without a reply.
+      // If there are no replicas, `all` still needs one reply, so that the request fails instead of succeeding with
+      // none.
       return { kind: "needed", count: Math.max(1, replicas) };
     default:
       if (quorum > n) return { kind: "above-n" };

@@ -26,7 +26,7 @@ export interface WriteSet {
   readonly members: readonly string[];
 }
 
-/** What is known of a member that was asked. */
+/** What the coordinator knows of a member that it has asked to store a write. */
 interface Asked {
   readonly member: string;
   reply: PutReply | undefined;
@@ -117,7 +117,7 @@ export class PutAccumulator {
   }
 
   get progress(): PutProgress {
-    // Without any set of owners, no member could store the key.
+    // There is no set of owners if all owners that serve reads were removed. No member can then store the key.
     let progress: PutProgress = this.#sets.length === 0 ? "impossible" : "done";
     for (const set of this.#sets) {
       const durable = this.#storedIn(set);
@@ -130,16 +130,16 @@ export class PutAccumulator {
   }
 
   /**
-   * W: the number of durable copies that the write needs. If there are two sets of owners, this is for the set that
-   * {@link received} counts.
+   * W: the number of durable copies that the write needs. While a partition moves, its old and its new owners each need
+   * their own W. This is then the W of the set that lacks the most replies.
    */
   get needed(): number {
     return this.#slowest.needed;
   }
 
   /**
-   * How many owners have the state on disk, themselves or through a fallback. If there are two sets of owners, this
-   * counts the set that lacks the most replies.
+   * How many owners have the written state on disk, themselves or through a fallback. While a partition moves, its old
+   * and its new owners are counted separately. This is then the count of the set that lacks the most replies.
    */
   get received(): number {
     return this.#storedIn(this.#slowest);
@@ -169,8 +169,8 @@ export class PutAccumulator {
   }
 
   /**
-   * True if every owner has confirmed the write itself. This detects only the usual case (one set of owners, no
-   * fallbacks, no failures), so false does not prove that a confirmation is missing.
+   * True if every owner has confirmed the write itself. This detects only the usual case, in which the partition is not
+   * moving, no fallback was asked, and no reply was a failure. So false does not prove that a confirmation is missing.
    */
   get isComplete(): boolean {
     return this.#confirmed !== undefined && this.#confirmed === this.#slowest.members.length;
@@ -181,7 +181,10 @@ export class PutAccumulator {
     return this.#asked.filter(({ reply }) => reply === "durable").map(({ member }) => member);
   }
 
-  /** Fallbacks that have the state on disk, for owners that have not confirmed it. */
+  /**
+   * The fallbacks (`on`) that have stored the write with a hint, each with the owner that it stands in `for`. Owners
+   * that have confirmed the write themselves are left out.
+   */
   get hinted(): { readonly for: string; readonly on: string }[] {
     return this.#asked.flatMap(({ member, standsFor, reply }) => {
       const isKept = standsFor !== undefined && reply === "durable" && this.#find(standsFor)?.reply !== "durable";
@@ -218,9 +221,9 @@ export class PutAccumulator {
   }
 
   /**
-   * The set of owners that lacks the most replies. The response to the client reports this set's numbers. In a tie, it
-   * is the set that relies most on fallbacks, because a write may be reported as strict only if W owners of each set
-   * have it themselves.
+   * While a partition moves, a write needs W replies from its old owners and W from its new ones. This is the set that
+   * lacks the most replies, whose numbers the response to the client reports. In a tie, it is the set that relies most
+   * on fallbacks, because a write may be reported as strict only if W owners of each set have it themselves.
    */
   get #slowest(): WriteSet {
     if (this.#sets.length < 2) return this.#sets[0] ?? NO_SET;

@@ -23,11 +23,14 @@ export interface Participants {
 }
 
 /**
- * The durable form of one partition's notes: `names` are the members to which this member has sent copies of its
- * states.
+ * What a member stores on disk about where it has sent copies of one partition's key states. `names` are the members
+ * that may hold such a copy, and for which the garbage collection of tombstones must therefore wait.
  */
 export interface StoredNotes {
-  /** The epoch of the last assignment that these notes account for: the owners that it dropped are among `names`. */
+  /**
+   * The epoch of the partition's latest assignment when this list was stored. Owners that this assignment has dropped
+   * may still hold copies, and are among `names`.
+   */
   readonly epoch: number;
   readonly provenFor: number;
   readonly names: readonly string[];
@@ -37,14 +40,15 @@ export class CopyNotes {
   readonly #participants: Participants[];
   readonly #isUsed: Uint8Array;
   /**
-   * For each partition, the members that were sent a copy of one of its states, each with the number of the in-flight
-   * epoch (see in-flight-epochs.ts) in which that last happened.
+   * For each partition, the members to which this member has sent a copy of any key's state, each with the number of
+   * the in-flight epoch (see in-flight-epochs.ts) in which that last happened.
    */
   readonly #noted = new Map<number, Map<string, number>>();
   /**
-   * When a member is removed or replaced, its notes of where it sent copies are lost. A later quiescence check (see
-   * quiescence-check.ts) makes up for that. For each partition, this identifies the set of departed members that the
-   * last such check has accounted for, or is 0 if there was none.
+   * Each member keeps a list of the members to which it has sent copies of key states, and that list is lost when the
+   * member is removed or replaced. A later quiescence check makes up for the loss, because it establishes anew where
+   * copies can be. For each partition, this number identifies the set of departed members that the last such check has
+   * accounted for, or is 0 if there was none.
    */
   readonly #provenFor: number[];
 
@@ -88,8 +92,9 @@ export class CopyNotes {
   }
 
   /**
-   * The possible holders of the partition's copies, for a response to a member whose assignment has the given `epoch`.
-   * If this member's assignment has another epoch, the asking member may not know its owners, so they are listed too.
+   * The members that may hold copies of the partition's key states, as reported to a member that wants to remove
+   * tombstones. `epoch` is that of the asking member's assignment. If this member has another assignment, its owners
+   * are listed too, because the asking member may not know of them.
    */
   toldAt(partition: number, epoch: number): string[] {
     const own = this.#participantsOf(partition);
@@ -102,8 +107,8 @@ export class CopyNotes {
   }
 
   /**
-   * Records that this member stores a state of the partition, or sends one to its owners. From then on, owners that an
-   * assignment drops are noted as possible holders of copies.
+   * Records that this member has stored a key's state in the partition, or sent one to the partition's owners. From
+   * then on, each owner that a new assignment drops is listed as a possible holder of copies.
    */
   use(partition: number): void {
     this.#isUsed[partition] = 1;
@@ -122,8 +127,9 @@ export class CopyNotes {
   }
 
   /**
-   * Must be called with each assignment that comes into force. Notes the owners that it drops as possible holders of
-   * copies, and removes the notes of its own owners. Returns whether the partition's notes must be stored again.
+   * Must be called with each assignment of the partition that comes into force, to update the list of members that may
+   * hold copies of its key states. Owners that the assignment drops are added to that list, and its own owners are
+   * taken off it. Returns whether the list must be stored again.
    */
   follow(partition: number, next: Participants): boolean {
     const before = this.#participantsOf(partition);
@@ -137,12 +143,13 @@ export class CopyNotes {
   }
 
   /**
-   * Discards a partition's old notes of where copies went, after a quiescence check (see quiescence-check.ts) has
-   * passed that began after the in-flight epoch `since`.
+   * Shortens the list of members that may hold copies of the partition's key states. Call it when a quiescence check
+   * has passed that began after the in-flight epoch `since`.
    *
    * Every copy that was sent up to that epoch is now on the owners, or on one of the members `left`, which did not
-   * respond to the check. A discarded note may have been part of a chain of notes that led to one of those, so they are
-   * noted directly instead. `departures` identifies the departed members that the check has accounted for.
+   * respond to the check. So members that were last sent a copy up to that epoch are taken off the list. One of them
+   * may have passed a copy on to a member in `left`, so all of `left` are listed instead. `departures` identifies the
+   * departed members that the check has accounted for.
    */
   end(partition: number, since: number, left: readonly string[], departures: number): void {
     for (const [name, sentIn] of this.#noted.get(partition) ?? []) if (sentIn <= since) this.#forget(partition, name);

@@ -24,23 +24,24 @@ export interface QueuedHint extends Omit<Hint, "digest"> {
 
 interface TargetQueue {
   readonly target: HintTarget;
-  /** The target's hints by their names on disk, in the order in which they were first added. */
+  /** The hints for the owner `target`, by their names on disk, in the order in which they were first added. */
   readonly hints: Map<string, QueuedHint>;
 }
 
 export class HintQueue {
-  /** The queue of each target, by the target's instance ID. */
+  /** The hints, grouped by the instance ID of the owner that they must be delivered to (their target). */
   readonly #byTarget = new Map<number, TargetQueue>();
   #count = 0;
   #bytes = 0;
   /**
-   * The largest number of hints that ever shared one key hash and target. Keys with equal hashes are told apart by a
-   * slot number in the hint's name, so a lookup must try this many slots.
+   * The largest number of hints for one owner that ever had the same key hash. Different keys with equal hashes are
+   * told apart by a number (`slot`) in the hint's name on disk, so a lookup must try this many numbers.
    */
   #slots = 1;
   /**
-   * The in-flight epoch (see in-flight-epochs.ts) in which each hint was added. Tombstones wait for the hints of
-   * earlier epochs. A hint that replaces another inherits its epoch, and a hint whose removal failed keeps its own.
+   * The in-flight epoch (see in-flight-epochs.ts) in which each hint was added. A hint can deliver an old value, so
+   * tombstones are not removed while their partition has hints from before the quiescence check. A hint that replaces
+   * another inherits its epoch, and a hint that could not be deleted from the disk keeps its own.
    */
   readonly #epochOf = new Map<QueuedHint, number>();
   /**
@@ -105,11 +106,11 @@ export class HintQueue {
   }
 
   /**
-   * Adds a hint to the queue, and returns it for the caller to store. Returns undefined if a limit is reached: existing
-   * hints are never dropped to make room (I34).
+   * Adds a hint to the queue, and returns it for the caller to store on disk. Returns undefined if the limit on the
+   * number or size of hints is reached: existing hints are never dropped to make room (I34).
    *
-   * If the target already has a hint for this key, the new hint replaces it and keeps its age. That is allowed even
-   * beyond the limits.
+   * If there is a hint for the same key and owner already, the new hint replaces it and keeps its age. That is allowed
+   * even beyond the limits.
    */
   take(hash: bigint, hint: Hint): QueuedHint | undefined {
     const { name, known } = this.#find(hash, hint);
@@ -119,7 +120,7 @@ export class HintQueue {
     if (isFull && known === undefined) return undefined;
     const { partition, id, bytes } = hint;
     const sinceMs = Math.min(hint.sinceMs, known?.sinceMs ?? hint.sinceMs);
-    // Share one target object among all hints of a member, to save memory.
+    // All hints for one owner share the object that identifies this owner, to save memory.
     const target = this.#byTarget.get(hint.target.instance)?.target ?? hint.target;
     const queued = { name, target, partition, id, bytes, sinceMs };
     this.#put(queued);
@@ -132,7 +133,10 @@ export class HintQueue {
     assert(this.#replaced.delete(hint), "a hint is stored, or fails, once");
   }
 
-  /** Reports that a hint from `take` could not be stored. The hint that it replaced, if any, becomes current again. */
+  /**
+   * Reports that a hint which `take` has added could not be written to disk. If it has replaced an earlier hint for the
+   * same key and owner, that earlier hint is put back into the queue.
+   */
   storeFailed(hint: QueuedHint): void {
     assert(this.#replaced.has(hint), "a hint is stored, or fails, once");
     const before = this.#replaced.get(hint);
@@ -152,8 +156,8 @@ export class HintQueue {
   }
 
   /**
-   * Restores a hint whose removal could not be stored, so it is still on disk. If there is a newer hint for the key,
-   * that one remains current.
+   * Puts a hint back into the queue after its deletion from the disk has failed. If a newer hint for the same key and
+   * owner was added meanwhile, the newer one stays in the queue instead.
    */
   dropFailed(hint: QueuedHint): void {
     const current = this.#byTarget.get(hint.target.instance)?.hints.get(hint.name);
@@ -247,8 +251,8 @@ export class HintQueue {
   }
 
   /**
-   * The current hint with this name, followed by the hint that it replaced, and so on, newest first. The chain goes
-   * back only through hints whose write to disk has not finished yet.
+   * The queued hint for this key and owner, followed by the hint that it replaced, and so on, newest first. A replaced
+   * hint is included only while the hint that replaced it is still being written to disk.
    */
   #chainAt({ target, name }: QueuedHint): readonly QueuedHint[] {
     const chain: QueuedHint[] = [];

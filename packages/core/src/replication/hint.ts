@@ -19,7 +19,7 @@ export interface Hint {
   readonly partition: number;
   /** The key: UTF-8 of `bucket/key`. */
   readonly id: Uint8Array;
-  /** The digest of the state when the hint was last written. */
+  /** The digest (hash) of the key's state when the hint was last written. */
   readonly digest: bigint;
   /** The size of the key's state in bytes, when the hint was last written. */
   readonly bytes: number;

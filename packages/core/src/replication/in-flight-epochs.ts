@@ -14,8 +14,9 @@
 import { assert } from "../base/assert.js";
 
 /**
- * A period in which work on key states (requests, repairs, messages) began on this member. A new epoch starts whenever
- * a check for garbage collecting tombstones asks to wait for all work that is in flight now.
+ * A numbered period in which this member began work that carries key states, such as requests, repairs and messages.
+ * Before tombstones are removed, a quiescence check ends the current period, and waits until all work that began in it
+ * has ended.
  */
 export interface InFlightEpoch {
   readonly number: number;
@@ -75,8 +76,8 @@ export class InFlightEpochs {
   }
 
   /**
-   * Like {@link leave}, but the work still counts as in flight for the given partitions, until the returned function is
-   * called. So it no longer delays the garbage collection of tombstones in any other partition.
+   * Restricts a unit of work that is in flight to the given partitions. Call it instead of {@link leave}. The work then
+   * delays the garbage collection of tombstones only in these partitions, until the returned function is called.
    */
   narrow(epoch: InFlightEpoch, partitions: readonly number[]): () => void {
     const work = { number: epoch.number, partitions: new Set(partitions) };
@@ -95,8 +96,8 @@ export class InFlightEpochs {
   }
 
   /**
-   * Ends a unit of work whose message got no reply. That message may still arrive, so the epoch counts as in flight for
-   * another `messageLifeMs`.
+   * Ends a unit of work that has sent a message and got no reply. That message may still arrive, so the epoch in which
+   * the work began counts as in flight for another `messageLifeMs`.
    */
   giveUp(epoch: InFlightEpoch, nowMs: number): void {
     this.leave(epoch);
@@ -104,8 +105,8 @@ export class InFlightEpochs {
   }
 
   /**
-   * Call this after the process was stalled. Messages that were sent to it earlier may still be waiting in its sockets,
-   * so all epochs count as in flight for another `messageLifeMs`.
+   * Call this after this node's process was paused. Messages that were sent to the node earlier may still be waiting in
+   * its sockets, and may carry old states. So the work of all epochs counts as in flight for another `messageLifeMs`.
    */
   stalled(nowMs: number): void {
     for (const epoch of [...this.#earlier, this.#now]) epoch.givenUpAtMs = nowMs;

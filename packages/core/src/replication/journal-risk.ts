@@ -13,8 +13,9 @@ export interface JournalReport {
 }
 
 /**
- * Lines of the risk report about journals that keep too few deduplication records. A lack of disk space is one of the
- * `risks`. Records lost to damage are only among the `notes`, because an operator can do nothing about them, and the
+ * Lines of the risk report about members whose journal keeps deduplication records for less than the ten minutes in
+ * which clients may retry. If the cause is a lack of disk space, the line is one of the `risks`. If records were lost
+ * to damage, it is only one of the informational `notes`, because an operator can do nothing about that, and the
  * journal is complete again within ten minutes.
  */
 export interface JournalFindings {

@@ -32,8 +32,9 @@ const LAG_MAX_MS = 60_000;
 const NAMED_MAX = 10;
 
 /**
- * Finds the links that are at risk, and writes their lines of the risk report. `reports` are the members' responses for
- * {@link LINK_TOMBSTONES_TOPIC}. `patienceMs` is how long a link that has never connected may delay the removal of
+ * Finds the links to other sites that lag or have stopped, and writes their lines of the risk report. Each of the
+ * `reports` is one member's JSON list of the linked buckets in which it has tombstones or expired values
+ * ({@link LINK_TOMBSTONES_TOPIC}). `patienceMs` is how long a link that has never connected may delay the removal of
  * tombstones before it counts as a risk.
  */
 export function linkFindings(links: readonly LinkRisk[], reports: Iterable<string>, patienceMs: number): LinkFindings {

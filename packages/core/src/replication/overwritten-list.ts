@@ -60,11 +60,11 @@ export class OverwrittenList {
   #hashes = new BigUint64Array(ENTRIES_FIRST);
   #times = new Float64Array(ENTRIES_FIRST);
   #slots = new Uint8Array(ENTRIES_FIRST);
-  /** The size of each entry's value in KiB, or 0 if the value was removed. */
+  /** For each entry of the list, the size of its overwritten value in KiB, or 0 if that value was removed. */
   #sizes = new Uint16Array(ENTRIES_FIRST);
   /**
-   * The links of a chained hash table over key hashes: for each entry, the index of the next older entry in its chain
-   * plus 1, or 0 at the chain's end.
+   * A hash table with chaining finds the list's entries by key hash. For each entry, this is the index of the next
+   * older entry in the same hash chain plus 1, or 0 at the chain's end.
    */
   #older = new Uint32Array(ENTRIES_FIRST);
   /**
@@ -104,8 +104,9 @@ export class OverwrittenList {
   }
 
   /**
-   * Adds a value that is being overwritten now. The caller must write it to the returned entry's slot, where it may
-   * replace the oldest saved value of its key. Returns undefined if a rate limit says not to save the value.
+   * Adds an entry for a value that is being overwritten now, and that is to be kept as history. The caller must store
+   * the value on disk under the key's hash and the returned `slot` number, where it may replace the key's oldest saved
+   * value. Returns undefined if a rate limit says not to save the value.
    */
   add(hash: bigint, bytes: number, nowMs: number, remove: RemoveValue): OverwrittenEntry | undefined {
     const sizeKiB = Math.min(0xffff, Math.ceil(bytes / 1_024));
@@ -128,8 +129,9 @@ export class OverwrittenList {
   }
 
   /**
-   * Removes the entry of a value that the caller is about to delete from the disk. Returns false, and keeps the entry,
-   * if the slot now holds a newer value that was added after `lastAt`. The caller must not delete that one.
+   * Removes the entry of an overwritten value that the caller is about to delete from the disk, where it is stored
+   * under `hash` and `slot`. Slots are reused. If this one now holds a value that was added after the time `lastAt`,
+   * the entry is kept and the result is false, and the caller must not delete the value.
    */
   drop(hash: bigint, slot: number, lastAt: number): boolean {
     for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {
@@ -166,7 +168,10 @@ export class OverwrittenList {
     return (this.#newest[this.#chainOf(hash)] as number) - 1;
   }
 
-  /** Removes older values of the key, as far as its limits require, and returns the slot for the next one. */
+  /**
+   * Makes room for one more overwritten value of the key, by removing its older saved values as far as the limits for
+   * one key require. Returns the `slot` number under which to store the new value on disk.
+   */
   #makeRoomFor(hash: bigint, sizeKiB: number, remove: RemoveValue): number {
     const { versionsMax, keyKiBMax } = this.limits;
     let slot = -1;

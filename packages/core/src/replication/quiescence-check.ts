@@ -1,7 +1,7 @@
 /**
- * The quiescence check must pass before tombstones are removed (decision 23). For some partitions, it proves that no
- * key state older than the check is still in flight on the members that respond. It also tells which of the other
- * members may hold such a state.
+ * The quiescence check must pass before tombstones are removed (decision 23). It is run for a set of partitions, and
+ * proves that no key state from before the check is still in flight on the members that respond. It also tells which of
+ * the other members may hold such a state.
  *
  * In each round, every member begins a new in-flight epoch (in-flight-epochs.ts), and confirms when all its earlier
  * work has ended.
@@ -28,13 +28,16 @@ export interface EpochMark {
 export interface PartitionReply {
   readonly partition: number;
   /**
-   * Whether the member may still pass on an old state of the partition, so that its tombstones must wait. That is so if
-   * the member has hints from before the check, or has copies although it is not an owner.
+   * Whether the responding member may still pass on an old state of a key in this partition, so that the partition's
+   * tombstones must not be removed yet. That is so if the member has hints from before the quiescence check, or stores
+   * keys of the partition although it is not an owner.
    */
   readonly isHeld: boolean;
   /**
-   * Members note where they send copies (copy-notes.ts), and a member's notes are lost when it leaves the cluster. This
-   * says whether the responding member's notes for the partition already make up for those of all departed members.
+   * Each member keeps a list of the members to which it has sent copies of key states (copy-notes.ts), and that list is
+   * lost when the member leaves the cluster. This is true if an earlier quiescence check has made up for all such
+   * losses in this partition, so that the responding member's list also covers the copies that departed members have
+   * sent.
    */
   readonly isProven: boolean;
   /** The members to which the responding member has sent copies of the partition's states. */
@@ -50,16 +53,19 @@ export interface QuiescenceReply extends EpochMark {
   /** The unfinished work that keeps the member from confirming, as text for people. Empty if `isDrained` is true. */
   readonly waitsFor: string;
   /**
-   * What the member reports about single partitions. Undefined if the member does not record where it sends copies, in
-   * which case they may be anywhere.
+   * What the member reports about single partitions: whether it still holds old states of them, and to which members it
+   * has sent copies. Undefined if the member does not record where it sends copies, in which case any member may hold
+   * one.
    */
   readonly partitions?: readonly PartitionReply[] | undefined;
 }
 
 export const NEW_MARK: EpochMark = { boot: 0, epoch: 0 };
 /**
- * The number of rounds in a check: one for each hop on the longest path that an old copy can take, which is
- * coordinator, message, hint, reader, message.
+ * The number of rounds in a quiescence check. An old state can escape one round by moving to a member that was asked
+ * already. So there is one round for each stage on the longest path that a state can take: a coordinator has it, a
+ * message carries it to a fallback, a hint keeps it there, a read finds it, and a message of read repair carries it to
+ * an owner.
  */
 const ROUNDS = 5;
 
@@ -69,12 +75,16 @@ export class QuiescenceCheck {
   readonly #partitions: Set<number>;
   readonly #marks = new Map<string, EpochMark>();
   /**
-   * The members that have confirmed in this round that their earlier requests and messages have ended. They may still
-   * block single partitions, for example with old hints.
+   * The members that have confirmed in this round of the check that their earlier requests and messages have ended.
+   * Such a member may still delay the removal of tombstones in single partitions, for example because it has old hints
+   * for them.
    */
   readonly #drained = new Set<string>();
   readonly #waits = new Map<string, string>();
-  /** Each member's latest report about the partitions, by member and then by partition. */
+  /**
+   * Each member's latest report on whether it holds old states of a partition and where it has sent copies, by member
+   * and then by partition.
+   */
   readonly #said = new Map<string, ReadonlyMap<number, PartitionReply> | undefined>();
   /** The members that were dropped from the check, each with the reason. */
   readonly skipped = new Map<string, string>();
@@ -84,7 +94,8 @@ export class QuiescenceCheck {
   readonly leftOut = new Map<number, string>();
 
   /**
-   * `hasDepartures` says whether members have left the cluster. Their notes of where they sent copies are then lost.
+   * Begins a quiescence check of the `partitions` among the `members`. `hasDepartures` says whether any member has left
+   * the cluster. The list of the members to which it had sent copies of key states is then lost.
    */
   constructor(
     members: Iterable<string>,
@@ -118,7 +129,10 @@ export class QuiescenceCheck {
     return [...this.#members].filter((name) => !this.#drained.has(name) || this.#heldBy(name).length > 0);
   }
 
-  /** Why a member has not confirmed in this round, as text for people. */
+  /**
+   * Why a member has not yet confirmed, in this round of the check, that it has no old state in flight. The text is for
+   * people.
+   */
   why(name: string): string {
     return this.#drained.has(name) ? HOLDS : (this.#waits.get(name) ?? "has not answered yet");
   }
@@ -130,8 +144,9 @@ export class QuiescenceCheck {
   take(name: string, reply: QuiescenceReply): void {
     if (this.isPassed || !this.#members.has(name)) return;
     const mark = this.#marks.get(name);
-    // A reply counts only if it is about the epoch that we asked about. A first reply, or one from a member that has
-    // restarted and forgotten that epoch, names a new epoch. Ask about that one from now on.
+    // A reply counts as a confirmation only if it is about the in-flight epoch that the member was asked about. A
+    // member's first reply in a round names a new epoch, and so does the reply of a member that has restarted. The
+    // member is asked about that epoch from now on.
     const isAnswer = mark !== undefined && mark.boot === reply.boot && mark.epoch === reply.epoch;
     if (!isAnswer) this.#marks.set(name, { boot: reply.boot, epoch: reply.epoch });
     if (isAnswer && reply.isDrained) {
@@ -145,8 +160,8 @@ export class QuiescenceCheck {
   }
 
   /**
-   * Continues the check without a member. That member then counts as unreachable for the whole check, including the
-   * rounds in which it has confirmed.
+   * Continues the quiescence check without a member. That member then counts as unreachable for the whole check, even
+   * if it has confirmed in earlier rounds that it has no old state in flight.
    */
   skip(name: string, why: string): void {
     if (this.isPassed || !this.#members.delete(name)) return;
@@ -155,15 +170,17 @@ export class QuiescenceCheck {
     this.#advance();
   }
 
-  /** Adds members to the check. They must confirm in every round, so the check restarts at round 1. */
+  /**
+   * Adds members to the quiescence check. Every member must take part in all rounds, so the check restarts at round 1.
+   */
   include(names: readonly string[]): void {
     for (const name of names) this.#members.add(name);
     this.#begin(1);
   }
 
   /**
-   * Drops from the check every partition that a member blocks with old hints or copies, so that these do not delay the
-   * other partitions.
+   * Drops from the quiescence check every partition of which some member still has old hints, or stores keys without
+   * being an owner. The tombstones of the other partitions can then be removed without waiting for these.
    */
   leaveOutHeld(): void {
     if (this.isPassed) return;
@@ -177,8 +194,9 @@ export class QuiescenceCheck {
   }
 
   /**
-   * The members that were sent copies of the partition's states, according to the notes of the members in this check.
-   * Includes the wildcard `EVERYONE` if some notes are missing or lost.
+   * The members that may hold copies of the partition's key states, because a member that takes part in this check
+   * reports having sent them one. Includes the wildcard `EVERYONE` if some member's list of recipients is missing or
+   * lost.
    */
   noted(partition: number): Set<string> {
     const noted = new Set<string>();

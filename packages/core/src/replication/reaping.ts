@@ -29,20 +29,23 @@ export interface DeadRecord {
    */
   readonly actors: readonly number[];
   /**
-   * Whether the tombstone also deletes versions that its vector does not cover, as it does under last-write-wins. Any
-   * member may hold such a version, so all members must be reachable before the tombstone is removed.
+   * Whether all members must be reachable before the tombstone is removed, because any of them may hold a version that
+   * it deletes. That is so under last-write-wins, where a tombstone also deletes versions that its vector does not
+   * cover. It is also so in a linked bucket, where any member may be receiving an older state from another site.
    */
   readonly needsAll: boolean;
   /**
-   * One entry for each replaced write that had an idempotency key. A fallback may have applied a retry of that write as
-   * a second version, which only this record can recognize as replaced. `untilMs` is the latest time at which that may
-   * have happened, and `by` is the instance that may have done it, or undefined if any member may have.
+   * One entry for each write with an idempotency key that this record's versions have replaced. An unreachable member
+   * may have applied a retry of that write as a fallback, which creates a duplicate version. Only this record shows
+   * that the duplicate is obsolete too, so removing the record too early could bring the value back. `untilMs` is the
+   * latest time at which a retry may have been applied. `by` is the only instance that may have applied one, or
+   * undefined if any member may have.
    */
   readonly retries: readonly { readonly untilMs: number; readonly by: number | undefined }[];
   /**
-   * Whether every owner must hold this tombstone before it is removed. Normally it is enough for an owner to have no
-   * record of the key, but not for a register. Storing a register's tombstone raises the owner's promised ballot, so
-   * that it rejects late proposals which were made without knowledge of the delete (I364).
+   * Whether every owner must have stored this tombstone before it is removed. Normally an owner may also have no record
+   * of the key at all, but not if the key is a register. Storing a register's tombstone raises the ballot below which
+   * the owner rejects proposals. So a delayed proposal from before the delete cannot bring the value back (I364).
    */
   readonly mustBeHeld?: boolean;
 }
@@ -51,8 +54,8 @@ export interface AwayMember {
   readonly name: string;
   readonly instance: number;
   /**
-   * According to the member's last gossiped report, it has delivered to the owners all writes that it coordinated as a
-   * fallback before this time. 0 if there is no report.
+   * The unreachable member has delivered to the owners all writes that it coordinated as a fallback before this time.
+   * The time comes from the member's last gossiped report, and is 0 if there is none.
    */
   readonly handedOverUntilMs: number;
 }
@@ -64,16 +67,17 @@ export interface AwayHolders {
 }
 
 /**
- * Finds the unreachable members (`away`) that may hold an older state of a record, and for which its removal must
- * therefore wait. Returns undefined if there are none (I50). `noted` are the members to which, according to the
- * reachable members' notes, copies of the partition were sent.
+ * Finds the unreachable members (`away`) that may hold an older state of a deleted or expired key. The key's record
+ * must not be removed until they are back. Returns undefined if there are none (I50). `noted` are the members to which
+ * the reachable members report having sent copies of the partition's keys.
  *
- * If any unreachable member has a version that the record covers, consider the first one that got it. It either created
- * the version, and so is among the `actors`, or received it from a reachable member, which has noted that or knows it
- * as an owner.
+ * Suppose that some unreachable members have a version that the record covers, and consider the first of them to get
+ * it. Either that member created the version, and so is among the `actors` of the record's vector. Or it received the
+ * version from a reachable member, and so is among `noted` or the `owners`.
  *
- * Beyond that, a member behind a network partition can coordinate writes that no other member knows of. The record may
- * delete some of these without covering them (`needsAll` and `retries`).
+ * Beyond that, a member behind a network partition can coordinate writes that no other member knows of. The record can
+ * make some of these obsolete without covering them: under last-write-wins (`needsAll`), or if they are retries of
+ * writes that it has replaced (`retries`).
  */
 export function awayHolders(
   { actors, needsAll, retries }: Pick<DeadRecord, "actors" | "needsAll" | "retries">,
@@ -94,8 +98,8 @@ export function awayHolders(
 }
 
 /**
- * For each step of removing a tombstone, the responses of an owner that let the removal continue. After `mark`, every
- * owner must hold the marked record or nothing.
+ * For each step of removing a tombstone, the responses of an owner that let the removal continue. For example, after
+ * the step `mark`, every owner must have marked its record for removal, or have no record of the key.
  */
 const passes: Readonly<Record<ReapStep, ReadonlySet<ReapAnswer>>> = {
   ask: new Set<ReapAnswer>(["same", "marked", "gone"]),
@@ -104,8 +108,9 @@ const passes: Readonly<Record<ReapStep, ReadonlySet<ReapAnswer>>> = {
 };
 
 /**
- * The responses that allow removing expired values from a record that stays. `same` is not among them: a member that
- * speaks protocol 4 mistakes the request for one about the whole record, and may respond `same`, but never `expired`.
+ * The responses of an owner that allow removing just the expired values from a record, while the record itself stays.
+ * `same` ("I have this state") is not among them. A member of an earlier release (protocol 4) mistakes the request for
+ * one about removing the whole record, and may respond `same` without having agreed. It never responds `expired`.
  */
 const passesForEmptying: ReadonlySet<ReapAnswer> = new Set<ReapAnswer>(["expired", "gone"]);
 
@@ -121,17 +126,20 @@ export interface StoppedRecord {
 }
 
 /**
- * Tracks the records of one partition through the steps of garbage collection, and drops those that an owner objects
- * to.
+ * A batch of deleted or expired records of one partition on their way through garbage collection. All owners are asked
+ * at each step, and a record leaves the batch, and stays on disk, if any owner objects to its removal.
  */
 export class ReapBatch {
   #records: readonly DeadRecord[];
-  /** For each record, the owners that responded in the step `ask` that they have no record of the key. */
+  /**
+   * For each record in the batch, the owners that have no record of its key, according to their response in the first
+   * step of garbage collection (`ask`).
+   */
   readonly #lacking = new Map<DeadRecord, Set<string>>();
 
   /**
-   * `earlier` are the owners that come before this node in the partition's preference list. If one of them holds a
-   * record, this node leaves the removal of that record to it.
+   * `earlier` are the owners that come before this node in the partition's preference list. If one of them has one of
+   * the `records` too, this node leaves the garbage collection of that record to that owner.
    */
   constructor(
     readonly partition: number,
@@ -176,9 +184,9 @@ export class ReapBatch {
   }
 
   /**
-   * Evaluates the responses of all owners in one step. Each owner has one response for each of the remaining `records`,
-   * or undefined if it did not respond. Returns the records whose removal cannot continue, each with the reason, and
-   * drops them from the batch.
+   * Evaluates the responses of all owners in one step of garbage collection. `answers` has, for each owner, one
+   * response for each record that is still in the batch, or undefined if the owner did not respond. Returns the records
+   * whose removal cannot continue, each with the reason, and drops them from the batch.
    */
   take(step: ReapStep, answers: ReadonlyMap<string, readonly ReapAnswer[] | undefined>): readonly StoppedRecord[] {
     const stopped: StoppedRecord[] = [];
@@ -200,8 +208,9 @@ export class ReapBatch {
     for (const owner of this.owners) {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
-      // Removing expired values is not left to an earlier owner in the preference list. If that owner stored the record
-      // under release 0.4, it has no index entry that tells it when the value is due.
+      // Normally the first owner in the preference list that has a record leads its removal. But any owner may lead
+      // the removal of just the expired values. An earlier owner that stored the record under release 0.4 has no index
+      // entry to tell it when these are due, and would never begin.
       const isLeftTo = this.earlier.has(owner) && record.expiredByMs === undefined;
       if (step === "ask" && isLeftTo && answer !== "gone") return { reason: "earlier-owner", owner };
       if (passing.has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
@@ -211,9 +220,9 @@ export class ReapBatch {
   }
 
   /**
-   * Remembers whether the owner lacks the record, given its response in the step `ask`. Returns false if the removal
-   * must stop: the owner lacks a record that it must hold (`mustBeHeld`), or it lacked the record when first asked and
-   * has received it since.
+   * Remembers whether an owner has no record of the key, given its response in the step `ask` of garbage collection.
+   * Returns false if the record's removal must stop: the owner lacks a tombstone that every owner must have
+   * (`mustBeHeld`), or it had no record when first asked and has received one since.
    */
   #takeHolding(record: DeadRecord, owner: string, answer: ReapAnswer): boolean {
     const lacking = this.#lacking.get(record);

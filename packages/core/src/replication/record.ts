@@ -45,9 +45,9 @@ export interface LocalRecord {
    */
   readonly voted?: boolean | undefined;
   /**
-   * Whether range queries, scans and lists skip this record. That is so if it is a register's tombstone on which
-   * consensus is known to be reached, or if its values have expired (decision 72). An update that leaves this field
-   * undefined keeps the stored flag as long as its reason still holds.
+   * Whether range queries, scans and lists skip this record. That is so if its values have expired, or if it is a
+   * register's tombstone and the delete is known to have reached consensus (decision 72). If the record is written
+   * again with this field undefined, the stored flag is kept as long as one of these reasons still holds.
    */
   readonly unlisted?: boolean | undefined;
   /**
@@ -189,8 +189,9 @@ function bodyStartOf(record: Uint8Array): number {
 }
 
 /**
- * This is a class, and not an object literal, for speed. V8 lays out `{ boot, birth }` for small integers, and converts
- * every such object once one of them has held a larger number.
+ * A {@link LifetimeMark} that was read from a stored record. It is a class, and not an object literal, for speed. V8
+ * lays out literals like `{ boot, birth }` for small integers, and has to convert every such object once one of them
+ * has held a larger number.
  */
 class StoredLifetime implements LifetimeMark {
   constructor(

@@ -27,8 +27,9 @@ export interface MemberRisk {
   /** The member's current and recent faults. */
   readonly faults: readonly Fault[];
   /**
-   * For each strongly consistent or ordered bucket, the number of keys that were stored as plain keys, and that reads
-   * therefore do not show. They were written through a member that did not know yet that the bucket was created.
+   * For each strongly consistent or ordered bucket, the number of its keys on this member that no read shows. These
+   * keys were written through a member that did not know of the bucket's settings yet, and so were stored as keys of an
+   * ordinary bucket, which have other ids.
    */
   readonly strays?: readonly { readonly bucket: string; readonly keys: number }[];
   readonly collections?: readonly CollectionSize[];
@@ -38,7 +39,7 @@ export interface MemberRisk {
    */
   readonly isUnconfirmed?: boolean;
   /**
-   * Whether the member is building an index, as it does after each restart. Meanwhile it does not count towards the
+   * Whether the member is still building its sorted index or a secondary index. Meanwhile it does not count towards the
    * quorum of queries on that index.
    */
   readonly isIndexing?: boolean;
@@ -52,7 +53,8 @@ export interface CollectionSize {
 }
 
 /**
- * How many of the largest collections a report names. Its text mentions only those with at least `NOTABLE_ITEMS` items.
+ * The risk report lists this many of the largest *collections*: keys of ordered buckets, ranked by their number of
+ * items. Its text mentions only those with at least `NOTABLE_ITEMS` items.
  */
 export const COLLECTIONS_NAMED = 5;
 const NOTABLE_ITEMS = 100;
@@ -89,7 +91,10 @@ export interface RiskFacts {
    * wrong one.
    */
   readonly areClocksTied?: boolean;
-  /** Converts a finding that names a key into the form that the reader of the report is allowed to see. */
+  /**
+   * The report names some keys, such as that of the oldest tombstone. This function hides such a name if the reader of
+   * the report has no permission to list it.
+   */
   readonly shown?: <T extends OldestDead | CollectionSize>(about: T) => T;
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
@@ -135,7 +140,10 @@ export interface RiskView {
   readonly lines: readonly string[];
   /** The members that did not respond. */
   readonly membersDown: readonly string[];
-  /** Members that are up, but do not count for some requests yet. Absent if there is no such member. */
+  /**
+   * Members that are up, but do not count towards some quorums yet, for example because they are still syncing
+   * partitions or building an index. Absent if there is no such member.
+   */
   readonly membersCatchingUp?: readonly string[] | undefined;
   /**
    * Members that responded, but are much slower than the others. They do not make `ok` false. Absent if there is no
@@ -144,7 +152,10 @@ export interface RiskView {
   readonly membersSlow?: readonly string[] | undefined;
   /** Members that are close to their memory limit, if there are any. The HTTP API adds them. */
   readonly membersShortOfMemory?: readonly string[] | undefined;
-  /** Links that lag or have stopped, and what `ok` would be without them. Both are absent if there is no such link. */
+  /**
+   * The links to other sites that lag or have stopped. `okWithoutLinks` says whether nothing else is at risk. Both
+   * fields are absent if there is no such link.
+   */
   readonly linksAtRisk?: readonly string[] | undefined;
   readonly okWithoutLinks?: boolean | undefined;
   /** The members for which rebalancing is waiting. Absent if it waits for none. */
@@ -282,9 +293,9 @@ function underReplicatedOf({ owners, replicas, said }: RiskFacts): RiskView["und
 
 /**
  * Whether every partition has enough voting owners for strongly consistent writes, by the rules of
- * node/consensus/voting-rights.ts. A member does not vote until its data directory is confirmed, or while it syncs the
- * partition. But a new owner of a moving partition may vote while it syncs, because a majority of the old owners must
- * agree too.
+ * node/consensus/voting-rights.ts. A restarted member does not vote until others have confirmed that its data directory
+ * is not an old copy. Nor does it vote while it syncs the partition. But a new owner of a moving partition may vote
+ * while it syncs, because a majority of the old owners must agree too.
  */
 function hasMajorities({ owners, voters, said }: RiskFacts): boolean {
   const confirmed = [...said].filter(([, { isUnconfirmed }]) => isUnconfirmed !== true);
@@ -405,7 +416,10 @@ function tiedClocksLine({ members, said }: RiskFacts): string[] {
   return [`${finding}; ${TIED_CLOCKS_ADVICE}`];
 }
 
-/** The lines of the report that say for which requests a running member does not count yet, and why. */
+/**
+ * The lines of the risk report about a member that is running, but does not count towards some quorums yet. They say
+ * which requests are affected, and why.
+ */
 function catchingUpLines({ said, owners, hasConsistent, builds }: RiskFacts, name: string): string[] {
   const { filling, isUnconfirmed, isIndexing } = said.get(name) as MemberRisk;
   const lines: string[] = [];
@@ -436,8 +450,9 @@ function slowLine(name: string): string {
 }
 
 /**
- * The lines of the report about keys that no read shows, because they were written as plain keys into a bucket of
- * another kind. Like conflicts, they leave `ok` true, because an operator can do nothing to make them safer.
+ * The lines of the risk report about keys that no read shows. They belong to a strongly consistent or ordered bucket,
+ * but were stored as keys of an ordinary one, by a member that did not know of the bucket's settings yet. They do not
+ * count as a risk (`ok` stays true), because an operator can do nothing to make them safer.
  */
 function strayLines({ said }: RiskFacts): string[] {
   const most = new Map<string, number>();

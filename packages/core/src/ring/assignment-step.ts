@@ -20,15 +20,16 @@ export interface MembersView {
   readonly members: readonly string[];
   readonly isMember: IsMember;
   /**
-   * Whether all members must confirm a step, and not only the partition's old and new owners. That is needed, for
-   * example, when this node may have missed the join of an owner.
+   * Whether all members must confirm each step of a change of the partition's owners, and not only its old and new
+   * owners. That is needed if the assignment names an owner whose join this node has not heard of yet.
    */
   readonly needsAll: boolean;
 }
 
 /**
- * What the *author* of a partition's next assignment knows. The author is the only member that may write that
- * assignment (`authorOf`). The *deciders* are the members that must confirm the step (`decidersOf`).
+ * What the one member that may write a partition's next assignment (its *author*, see `authorOf`) knows when it decides
+ * on the next step of a change of owners. Each step must be confirmed by the *deciders*, which are normally the old and
+ * new owners (`decidersOf`).
  */
 export interface ChangeView extends MembersView {
   /** The owners of the partition in the target ring. */
@@ -39,13 +40,14 @@ export interface ChangeView extends MembersView {
    */
   readonly hasSeen: (name: string) => boolean;
   /**
-   * Whether the named member has merged the partition's data from each of its sources (`sourcesOf`). The merge counts
-   * only if it began after all members that must confirm the step (`decidersOf`) had seen the phase `COPYING`.
+   * Whether the named new owner has finished copying the partition's data from the old owners (`sourcesOf`). A copy
+   * counts only if it began after all members that must confirm the change (`decidersOf`) had seen the phase `COPYING`,
+   * in which writes go to the new owners too.
    */
   readonly hasConfirmed: (name: string) => boolean;
   /**
-   * The next assignment, if one was proposed already but is not in force yet. This is the proposal that this node has
-   * stored, or else one that another member has reported (one of `decidersOf`).
+   * The partition's next assignment, if one was proposed already but is not in force yet. This is the proposal that
+   * this node has stored, or else one that another member has reported when it was asked to confirm the change.
    */
   readonly proposal: Assignment | undefined;
   /**
@@ -77,11 +79,12 @@ export function decidersOf(current: Assignment, { members, isMember, needsAll }:
 }
 
 /**
- * Decides what the author of a partition's next assignment does now: nothing, wait for some members, or put the next
- * assignment in force.
+ * Decides what the member that writes a partition's next assignment (the *author*) does now: nothing, wait for some
+ * members, or put the next assignment in force. The *deciders* are the members that must confirm each step, normally
+ * the old and new owners (`decidersOf`).
  *
- * The next assignment comes only after every decider (`decidersOf`) has seen the current one, so the old and new owners
- * are never more than one phase apart. A decider that is down therefore keeps the change in its current phase.
+ * The next assignment comes only after every decider has seen the current one, so the old and new owners are never more
+ * than one phase apart. A decider that is down therefore keeps the change in its current phase.
  *
  * The next assignment is in force only after every decider has stored it as a proposal. So if the author is removed
  * midway, the next author finds that proposal and repeats it, and never writes a different assignment with the same
@@ -90,7 +93,8 @@ export function decidersOf(current: Assignment, { members, isMember, needsAll }:
 export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep {
   const { proposal, target } = view;
   const deciders = decidersOf(current, view);
-  // A change begins only when the target owners respond too. If one of them were down, the change could not finish.
+  // A change of owners begins only when the future owners (`target`) respond too. If one of them were down, the
+  // change could not finish.
   const asked = current.phase === STABLE && proposal === undefined ? [...new Set([...deciders, ...target])] : deciders;
   const unseen = asked.filter((name) => !view.hasSeen(name));
   if (unseen.length > 0) return { kind: "unseen", by: unseen };
@@ -107,12 +111,12 @@ export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep
 }
 
 /**
- * The assignment that follows `current`, or undefined if the target owners are in force. A change that has begun is
- * completed or rolled back before a change to another target begins.
+ * The assignment that follows `current` on the way to the `target` owners, or undefined if the partition has these
+ * already. A change of owners that has begun is completed or rolled back before a change to another target begins.
  *
- * A removed owner stays listed in `from` or `to` until a change replaces that list. Acknowledged writes may have
- * counted it towards their quorum, so the list's full length is still needed to tell how many of the other owners may
- * lack such a write (I18).
+ * An owner that was removed from the cluster stays listed among the old owners (`from`) or the new ones (`to`) until a
+ * change replaces that list. Acknowledged writes may have counted it towards their quorum, so the list's full length is
+ * still needed to tell how many of the other owners may lack such a write (I18).
  */
 export function successorOf(
   current: Assignment,
@@ -130,12 +134,14 @@ export function successorOf(
         : { epoch, from, to, phase: SWITCHING };
     }
     case SWITCHING:
-      // All new owners were removed. Go back to reading the old ones: they took every write of this phase.
+      // All new owners were removed from the cluster. Go back to reading from the old owners, which is safe because
+      // writes have kept going to them too.
       if (!to.some(isMember) && from.some(isMember)) return { epoch, from, to, phase: COPYING };
       return { epoch, from: [], to, phase: STABLE };
     case STABLE:
       if (isSameList(to, target)) return undefined;
-      // No data has to move: only the order of the owners changes, or no owner is left to copy from.
+      // Switch to the target owners in one step if no data has to move: only the order of the owners changes, or no
+      // owner is left to copy from.
       if (isSameSet(to, target) || !to.some(isMember)) return { epoch, from: [], to: target, phase: STABLE };
       return { epoch, from: to, to: target, phase: COPYING };
   }

@@ -1,7 +1,10 @@
 /** Who holds a partition now, and how that changes in three phases while requests go on (decision 18; cf. Dynamo §4.9). */
 import { compareTexts } from "./membership-log.js";
 
-/** The first phase: write to the old and the new owners, with W replies from each set; read from the old owners. */
+/**
+ * The first phase of a change of a partition's owners: write to the old and the new owners, with W replies from each
+ * set, and read from the old owners.
+ */
 export const COPYING = 1;
 /** The second phase of a change of owners: still write to the old and the new owners, but read from the new ones. */
 export const SWITCHING = 2;

@@ -7,11 +7,12 @@ import type { Worktable } from "./table.js";
 import { fairLeast, fairMost } from "./targets.js";
 
 /**
- * Brings every member to its ideal number of replicas, rounded down or up.
+ * Moves replicas in the table of owners until every member has its ideal number of them, rounded down or up.
  *
- * `hasChanged` says that some partitions of the table already have new owners. Changing such a partition again may cost
- * no further data transfer, and only the path search (`moveAlongPaths`) takes that into account. When nothing has
- * changed yet, every move costs one transfer, so the faster greedy pass (`moveDirectly`) runs first.
+ * `hasChanged` says that some partitions already have new owners in this table. Giving such a replica to yet another
+ * member costs no further data transfer, because it has to be copied anyway. Only the search for chains of moves
+ * (`moveAlongPaths`) takes that into account. When nothing has changed yet, every move costs one transfer, so the
+ * faster greedy method (`moveDirectly`) runs first.
  */
 export function balanceLoads(table: Worktable, hasChanged: boolean): void {
   const balance = new Balance(table);
@@ -55,10 +56,11 @@ class Balance {
   }
 
   /**
-   * Moves one replica to `taker` from the most overloaded member that has a suitable one. Returns false if none has.
+   * Moves one replica to the member `taker`, from the most overloaded member that has a replica which `taker` may hold.
+   * Returns false if no member has one.
    *
    * `progress` records, for each giving member, how many of its partitions earlier calls have examined, or -1 for all.
-   * They are skipped, because a partition that could not move to `taker` then cannot move later either.
+   * These partitions are skipped, because one that could not move to `taker` then cannot move later either.
    */
   #takeOne(taker: number, progress: Int32Array): boolean {
     const isOpen = (m: number): boolean => m !== taker && this.#mayGive(m) && (progress[m] as number) >= 0;
@@ -87,9 +89,9 @@ class Balance {
   }
 
   /**
-   * Moves one replica from `giver` to `taker`: that of the first partition which the taker does not own yet, and whose
-   * zone bounds allow the move. The search starts at index `from` of the giver's partitions. Returns the index at which
-   * to continue, or -1 if no partition can move.
+   * Moves one replica from the member `giver` to the member `taker`. It picks the first of the giver's partitions that
+   * the taker does not own yet, and whose replicas stay evenly spread over zones. The search starts at index `from` of
+   * the giver's partitions. Returns the index at which to continue, or -1 if no partition can move.
    */
   #moveOne(giver: number, taker: number, from: number): number {
     const { partitionsOf, targets } = this.table;
@@ -116,8 +118,9 @@ class Balance {
   }
 
   /**
-   * Moves one replica's worth of load from a member that `isSource` selects to one that `isSink` selects, along the
-   * cheapest chain of moves. Returns false if there are no such members, or no chain between them.
+   * Leaves a member that `isSource` selects with one replica fewer, and a member that `isSink` selects with one more.
+   * This may take a chain of moves (a gives a replica to b, and b gives another to c), and the chain with the fewest
+   * data transfers is chosen. Returns false if there are no such members, or no chain between them.
    */
   #shift(isSource: (m: number) => boolean, isSink: (m: number) => boolean): boolean {
     const members = Array.from(this.#least.keys());
@@ -132,8 +135,8 @@ class Balance {
   }
 
   /**
-   * Tells the path search of every possible move of one of the giver's replicas to another member. A move costs 1 if it
-   * adds a data transfer, and otherwise 0.
+   * Reports to `search`, which looks for the cheapest chain of replica moves, every possible move of one of the giver's
+   * replicas to another member. A move costs 1 if it adds a data transfer, and otherwise 0.
    */
   #offerSteps(giver: number, search: PathSearch): void {
     const { table } = this;
@@ -142,8 +145,9 @@ class Balance {
     for (const partition of table.partitionsOf[giver] as readonly number[]) {
       if (search.isDone) return;
       const untouched = table.touched[partition] === 0;
-      // Skip a partition that the giver no longer holds. Also skip an unchanged partition once the search has reached
-      // all members: each move in it costs 1, so it cannot improve any path.
+      // Skip a partition that the giver no longer holds. Also skip a partition whose owners are unchanged, once the
+      // search for a chain of moves has reached all members. Each move in such a partition costs a data transfer, so it
+      // cannot reach any member more cheaply.
       if ((untouched && search.unreached === 0) || table.slotOf(partition, giver) < 0) continue;
       const counts = table.countZones(partition);
       const giverIsNew = !untouched && !table.ownedBefore(partition, giver);

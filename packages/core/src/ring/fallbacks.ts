@@ -6,8 +6,9 @@ import { hashText, stir } from "./table.js";
 interface Candidate {
   readonly member: Member;
   /**
-   * Lower scores come first. The score is a hash of the member's name and the partition, divided by the member's
-   * weight, so that members come first roughly in proportion to their weights.
+   * Orders the members of one zone as fallbacks of a partition, lowest score first. The score is a hash of the member's
+   * name and the partition, divided by the member's weight, so that members come first roughly in proportion to their
+   * weights.
    */
   readonly score: number;
 }

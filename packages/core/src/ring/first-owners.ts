@@ -4,12 +4,13 @@ import type { Worktable } from "./table.js";
 import { fairLeast, fairMost } from "./targets.js";
 
 /**
- * Reorders the owners within partitions, which moves no data, until each member is the first owner of its fair share:
- * its ideal number of replicas divided by `width` (the replicas per partition), rounded down or up.
+ * Reorders the owners within each partition's preference list, which moves no data, until each member comes first in
+ * its fair share of the lists. That share is the member's ideal number of replicas divided by `width` (the replicas per
+ * partition), rounded down or up.
  *
  * This always succeeds. If fractions were allowed, making each owner first in 1/`width` of each of its partitions would
- * meet these bounds. By the integrality theorem for network flows, a solution in whole numbers then exists too, and
- * augmenting paths find it.
+ * give every member exactly its share. By the integrality theorem for network flows, a solution in whole numbers then
+ * exists too, and augmenting paths find it.
  */
 export function balanceFirstOwners(table: Worktable): void {
   const firsts = new FirstOwners(table);
@@ -51,16 +52,18 @@ class FirstOwners {
     (this.#leadCount[m] as number) > (limits[m] as number);
 
   /**
-   * Makes a member that is the first owner of too many partitions the first owner of one fewer. Returns false if no
-   * member has too many, or no chain of swaps leads to a member that has room.
+   * Takes a member that comes first in too many preference lists, and makes it first in one fewer. It swaps places with
+   * another owner, which may in turn pass on the first place of another partition. Returns false if no member is first
+   * too often, or no such chain of swaps ends at a member that may be first once more.
    */
   relieve(): boolean {
     return this.#shift(this.#isAbove(this.#most), this.#isBelow(this.#most));
   }
 
   /**
-   * Makes a member that is the first owner of too few partitions the first owner of one more. Returns false if no
-   * member has too few, or no chain of swaps leads to it from a member that can spare one.
+   * Takes a member that comes first in too few preference lists, and makes it first in one more. It swaps places with
+   * another owner, which may in turn take the first place in another partition. Returns false if no member is first too
+   * rarely, or no such chain of swaps begins at a member that can spare a first place.
    */
   provide(): boolean {
     return this.#shift(this.#isAbove(this.#least), this.#isBelow(this.#least));

@@ -84,7 +84,7 @@ export class Members {
 
   #without(name: string, instance: number): Members {
     const retired = new Set(this.retired).add(instance);
-    // The removed instance had been replaced already: the member lives on with its new instance.
+    // If the removed instance is not the member's current one, because it was replaced earlier, the member stays.
     if (this.byName.get(name)?.instance !== instance) return new Members(this.byName, retired);
     const byName = new Map(this.byName);
     byName.delete(name);

@@ -19,7 +19,7 @@ export interface Arrival extends PartitionWeight {
 export interface Moves extends PartitionWeight {
   /** Partitions that would get other owners. */
   readonly partitions: number;
-  /** Copies of partitions that would be transferred. */
+  /** The number of partition replicas that would be copied to new owners. */
   readonly replicas: number;
   readonly arrivals: readonly Arrival[];
   /** The smallest number of replicas on responding members that any partition would have while the change runs. */

@@ -23,17 +23,20 @@ export class PathSearch {
   #now: number[] = [];
   #next: number[] = [];
   #depth = 0;
-  /** How many members the search has not reached yet. */
+  /** The number of members to which the search has not yet found any chain of replica moves. */
   unreached: number;
 
   /**
-   * A member with room for more load (a sink) that was reached at the lowest possible cost. Once it is set, the search
-   * can stop.
+   * The end of the cheapest chain of replica moves: a member with room for more load, which the search has reached at
+   * the lowest possible cost. Once this is set, the search can stop.
    */
   #nearest: number | undefined;
   #isSink: (member: number) => boolean = () => false;
 
-  /** `cheapestStep`: a lower bound of what a step costs. */
+  /**
+   * `members` is the number of members. `cheapestStep` is a lower bound for the cost of one move, which lets the search
+   * stop early.
+   */
   constructor(
     members: number,
     readonly cheapestStep: 0 | 1,
@@ -44,8 +47,9 @@ export class PathSearch {
   }
 
   /**
-   * The cheapest chain of moves from any of the `sources` to a member for which `isSink` is true, or undefined if there
-   * is none. It uses each partition at most once.
+   * The cheapest chain of replica moves from any of the members in `sources` to a member for which `isSink` is true, or
+   * undefined if there is none. The chain has at most one move in each partition. `offerSteps` must report a member's
+   * possible moves by calling {@link offer}.
    */
   find(
     sources: readonly number[],
@@ -59,7 +63,8 @@ export class PathSearch {
     for (this.#depth = 0; this.#next.length > 0; this.#depth++) {
       this.#now = this.#next;
       this.#next = [];
-      // Steps of cost 0 append to this list while the loop runs.
+      // `#now` has the members that are reached at the current cost. A move of cost 0 appends to it while this loop
+      // runs.
       for (let i = 0; i < this.#now.length; i++) {
         const member = this.#now[i] as number;
         if (this.#distance[member] !== this.#depth) continue;
@@ -81,7 +86,10 @@ export class PathSearch {
     return (this.#distance[taker] as number) > this.#depth + cost;
   }
 
-  /** Offers a step from the member that the search is visiting. */
+  /**
+   * Tells the search of a possible replica move from the member that it is visiting. The move is kept if it reaches its
+   * receiving member more cheaply than any chain of moves found so far.
+   */
   offer(step: ReplicaMove, cost: 0 | 1): void {
     // A path may use each partition only once. Each move was checked against the partition's current owners, so two
     // moves together might break its spread over zones.

@@ -17,8 +17,9 @@ export interface Placement {
   /** All old and new owners, each once. */
   readonly all: readonly string[];
   /**
-   * `reads` and `writes` as the assignment names them, including removed members. Unlike the filtered lists, these are
-   * the same on all nodes, whichever removals a node has heard of.
+   * The owners for `reads` and `writes` as the partition's assignment names them, including members that were removed
+   * from the cluster. These lists are the same on all nodes with this assignment, whichever removals each node has
+   * heard of.
    */
   readonly named: Pick<Placement, "reads" | "writes">;
 }
@@ -31,8 +32,8 @@ export function placementOf(assignment: Assignment, isMember: IsMember): Placeme
   const reads = readersOf(assignment, isMember);
   const named = { reads: readersOf(assignment, anyone), writes: writersOf(assignment, anyone) };
   const readsRemoved = named.reads.length - reads.length;
-  // If all owners that serve reads were removed, this assignment may have been replaced long ago, and no replica is
-  // left to tell us so. Then it must not be used for writes either.
+  // If all owners that serve reads were removed from the cluster, this assignment may have been replaced long ago,
+  // and none of them is left to reject a request with its epoch. So the assignment must not be used for writes either.
   const writes = reads.length === 0 ? [] : sets;
   return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(sets.flat())], named };
 }

@@ -51,7 +51,7 @@ export class Ring {
   readonly #owners: (readonly string[] | undefined)[];
   readonly #fallbacks = new Map<number, readonly string[]>();
 
-  /** Use {@link foldRing}. */
+  /** Do not call this directly. {@link foldRing} computes a ring from the membership log. */
   constructor(
     readonly config: RingConfig,
     /** The events of the membership log, in the order in which they were replayed. */

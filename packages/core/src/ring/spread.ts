@@ -8,8 +8,9 @@ import type { Worktable } from "./table.js";
 import { VACANT } from "./table.js";
 
 /**
- * Fills vacant slots and replaces owners where a zone has too many or too few, choosing the member furthest below its
- * ideal load. Returns whether any partition changed.
+ * Gives each partition a new owner in place of each departed one, and replaces owners where a zone has too many or too
+ * few of the partition's replicas. Each new owner is the eligible member that is furthest below its ideal number of
+ * replicas. Returns whether any partition changed.
  */
 export function spreadReplicas(table: Worktable): boolean {
   let hasChanged = false;
@@ -32,8 +33,8 @@ function fillVacantSlots(table: Worktable, partition: number): boolean {
 }
 
 /**
- * Replaces owners until each zone is within its bounds. Each replacement brings one zone closer to its bounds and moves
- * none away.
+ * Replaces owners of the partition until each zone has an allowed number of its replicas. The loop ends, because each
+ * replacement brings one zone closer to its allowed range, and takes no zone further from it.
  */
 function spreadOverZones(table: Worktable, partition: number): boolean {
   let moved = false;
@@ -51,8 +52,9 @@ function spreadOverZones(table: Worktable, partition: number): boolean {
 }
 
 /**
- * The member furthest below its ideal load that may be added to the partition. If some zone has too few owners here,
- * only its members qualify.
+ * Chooses a new owner for the partition: the member that is furthest below its ideal number of replicas, among those
+ * whose zone has room for another of the partition's replicas. If some zone has too few of them, only members of such a
+ * zone qualify.
  */
 function leastLoaded(table: Worktable, partition: number): number {
   const { zones, zoneOf, ideal } = table.targets;
@@ -68,7 +70,10 @@ function leastLoaded(table: Worktable, partition: number): number {
   return member;
 }
 
-/** The slot of the owner furthest above its ideal load, among zones that may lose an owner. */
+/**
+ * Chooses the owner of the partition to replace: the one that is furthest above its ideal number of replicas, among
+ * those in the zones that `mayLeave` allows. Returns its index in `table.owners`.
+ */
 function slotOfMostLoaded(table: Worktable, partition: number, mayLeave: readonly boolean[]): number {
   const { zoneOf, ideal } = table.targets;
   const at = highest(table.width, (i) => {

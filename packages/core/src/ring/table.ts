@@ -30,8 +30,9 @@ export class Worktable {
   /** By member: how many replicas it holds. */
   readonly load: Int32Array;
   /**
-   * For each member, the partitions that it holds. Entries are never removed, so a list may include partitions that the
-   * member has since given away. Their order depends only on the set of members, so it is the same on all nodes.
+   * For each member, the partitions that it owns. Nothing is ever removed from these lists, so one may include
+   * partitions that the member has since given away. The order within each list depends only on the set of members, so
+   * all nodes compute the same ring.
    */
   readonly partitionsOf: readonly number[][];
   readonly #before: Uint16Array;
@@ -58,8 +59,9 @@ export class Worktable {
   }
 
   /**
-   * Copies the partition's previous owners that are still members into the same slots of this table. If partitions have
-   * fewer owners from now on, the remaining owners move up into the slots of departed ones.
+   * Copies the partition's previous owners that are still members into this table, each at its previous place in the
+   * preference list. If partitions have fewer owners from now on, the remaining owners move up into the places of
+   * departed ones.
    */
   #copyOwners(partition: number): void {
     const from = partition * this.#beforeWidth;
@@ -111,8 +113,8 @@ export class Worktable {
   }
 
   /**
-   * Whether the partition's spread over zones stays within bounds when an owner of one zone is replaced by a member of
-   * another.
+   * Whether each zone still has an allowed number of the partition's replicas if an owner in `leavingZone` is replaced
+   * by a member in `enteringZone`.
    */
   mayReplace(partition: number, leavingZone: number, enteringZone: number): boolean {
     if (leavingZone === enteringZone) return true;
@@ -135,7 +137,10 @@ export class Worktable {
   }
 }
 
-/** The old owners as indexes into the new list of members; {@link VACANT} for those that departed. */
+/**
+ * Translates the owners in the previous table, which are indexes into its own list of members, into indexes into the
+ * new list `members`. An owner that is no longer a member becomes {@link VACANT}.
+ */
 function renumber(before: Table, members: readonly PlacedMember[]): Uint16Array {
   const numbers = new Map(members.map((member, number) => [member.name, number]));
   const renumbered = before.members.map((member) => numbers.get(member.name) ?? VACANT);

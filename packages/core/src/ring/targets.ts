@@ -86,8 +86,9 @@ export function zoneBounds(sizes: readonly number[], width: number): readonly Zo
 }
 
 /**
- * How many replicas a zone holds in total if each unit of weight gets `level` replicas. The result is capped so that no
- * member holds a partition twice, and the zone stays within its `bounds` for each partition.
+ * How many replicas a zone holds over all partitions, if each of its members gets `level` replicas per unit of its
+ * weight. A member holds at most one replica of each partition. The total is also kept within `bounds`, the fewest and
+ * the most replicas that one partition may have in this zone.
  */
 function zoneReplicas(weights: readonly number[], bounds: ZoneBounds, partitions: number, level: number): number {
   const wanted = weights.reduce((sum, weight) => sum + Math.min(weight * level, partitions), 0);
@@ -95,8 +96,9 @@ function zoneReplicas(weights: readonly number[], bounds: ZoneBounds, partitions
 }
 
 /**
- * The number of replicas per unit of weight at which all zones together hold all replicas. Found by bisection, because
- * zones reach their bounds at different levels.
+ * Finds how many replicas a member should get per unit of its weight, so that all zones together hold exactly the
+ * replicas of all partitions. It uses bisection and not a division, because each zone has a minimum and a maximum, and
+ * they reach these at different values.
  */
 function levelOf(
   weights: readonly (readonly number[])[],

@@ -30,9 +30,10 @@ export interface Actor extends Lifetime {
 }
 
 /**
- * An {@link Actor} as a class, for speed. V8 lays out an object literal for small integers. After one such literal has
- * held a larger number, V8 converts each new one at its first use, and drops the code that it has optimized for them.
- * The fields of a class take any number.
+ * An {@link Actor} as a class, for speed. V8 lays out object literals on the assumption that their numbers are small
+ * integers. After one literal of this shape has held a larger number, such as an instance ID, V8 converts each new one
+ * at its first use, and discards the code that it has optimized for them. The fields of a class hold any number without
+ * that cost.
  */
 export class ChainActor implements Actor {
   constructor(
@@ -43,7 +44,7 @@ export class ChainActor implements Actor {
   ) {}
 }
 
-/** Event number `n` (from 1) of an actor. A dot names one write and is never used again (I5). */
+/** Identifies one write, as write number `n` (from 1) of an actor. A dot is never used for another write (I5). */
 export interface Dot {
   readonly actor: Actor;
   readonly n: number;
@@ -57,14 +58,15 @@ export const INSTANCE_MAX = 2 ** 48 - 1;
 export const COUNTER_MAX = INSTANCE_MAX;
 
 /**
- * A reserved instance ID that no member has. When siblings are copied, as by an import, its events stand for the
- * history that they had at their source, so that the copies merge in the same way (decision 62).
+ * A reserved instance ID that no member has. When siblings are copied to a new key, as by an import, their clocks get
+ * made-up writes of this instance. These stand for the history that the siblings had at their source, so that the
+ * copies merge in the same way as the originals (decision 62).
  */
 export const COPIED_INSTANCE = 0xc0c0c0c0c0c0;
 
 /**
- * Whether this is the reserved actor whose only event begins the history of copied versions (see
- * {@link COPIED_INSTANCE}).
+ * Whether the actor is chain 0 of the reserved {@link COPIED_INSTANCE}. Copied siblings, as from an import, get a
+ * made-up history in their clocks, and this actor's only write marks the beginning of that history.
  */
 export function isStartOfCopy({ instance, chain }: Actor): boolean {
   return instance === COPIED_INSTANCE && chain === 0;
@@ -104,7 +106,7 @@ export function formatActor(actor: Actor): string {
   return actor.chain === 0 ? lifetime : `${lifetime}.${actor.chain}`;
 }
 
-/** `actor:n`. */
+/** Formats a dot as text: its actor, a colon, and its counter. */
 export function formatDot(dot: Dot): string {
   return `${formatActor(dot.actor)}:${dot.n}`;
 }

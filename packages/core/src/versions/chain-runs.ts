@@ -37,9 +37,9 @@ export function eventfulChains(runs: ChainRuns): number {
 }
 
 /**
- * Iterates over two lists of run-length encoded counters together. It calls `visit` for each stretch of chains in which
- * both counters are constant, with its length and the two counters, up to the end of the longer list. Stops and returns
- * false when `visit` returns false.
+ * Iterates over two run-length encoded lists of version vector counters together, up to the end of the longer list. It
+ * calls `visit` for each stretch in which neither list's counter changes, with the stretch's length and the two
+ * counters. Stops and returns false when `visit` returns false.
  */
 function walk(a: ChainRuns, b: ChainRuns, visit: (length: number, x: number, y: number) => boolean): boolean {
   let i = 0;
@@ -95,7 +95,7 @@ export function commonRuns(a: ChainRuns, b: ChainRuns): ChainRuns {
   return trimmed(common);
 }
 
-/** `runs` without the chains that have no events in `mask`. */
+/** A copy of the run-length encoded counters `runs`, in which each chain's counter is set to 0 if it is 0 in `mask`. */
 export function maskRuns(runs: ChainRuns, mask: ChainRuns): ChainRuns {
   const masked: number[] = [];
   walk(runs, mask, (length, x, y) => {
@@ -116,9 +116,10 @@ export function setBack(runs: ChainRuns, chain: number, counter: number): ChainR
 }
 
 /**
- * Chooses the chain that a new write continues: the lowest chain whose counter in `context` (what the writer has seen)
- * is at least its counter in `held` (what the coordinator has). If there is none, returns the number of chains in
- * `held`, which starts a new chain.
+ * Chooses the chain of writes that a new write continues. A write may continue a chain only if its writer has seen all
+ * of it. So this is the lowest chain whose counter in `context` (what the writer has seen) is at least its counter in
+ * `held` (what the coordinator has). If there is none, returns the number of chains in `held`, which starts a new
+ * chain.
  */
 export function lowestCoveredChain(held: ChainRuns, context: ChainRuns): number {
   let chain = 0;

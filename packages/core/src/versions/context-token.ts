@@ -35,8 +35,8 @@ export function isTokenOfNothing(token: Uint8Array): boolean {
 }
 
 /**
- * Whether a write's context comes from a read that found some version. That is not so with `replacesOwn`: there the
- * client library has added the context by itself, and the application has read nothing.
+ * Whether a write's context comes from a read that found some version. That is not so if `replacesOwn` is set: the
+ * client library has then added the context of its own previous write, and the application has read nothing.
  */
 export function followsRead(write: {
   readonly context: Uint8Array;
@@ -63,7 +63,10 @@ export function sealContext(
   return tokenOf(primitives, secret, writer, from);
 }
 
-/** As {@link sealContext}, for a vector that is encoded already and fits into a token. */
+/**
+ * Encodes a causal context as a signed token for a client, like {@link sealContext}. The version vector is given in
+ * encoded form, and must be small enough for a token.
+ */
 export function sealEncoded(
   primitives: Primitives,
   secret: Uint8Array,

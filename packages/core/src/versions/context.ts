@@ -25,9 +25,9 @@ export interface CausalContext {
 export const EMPTY_CONTEXT: CausalContext = { vector: VersionVector.EMPTY, stamp: NO_STAMP };
 
 /**
- * The context of a read over HTTP that found no trace of the key (I1130). A write with it replaces nothing. Its
- * timestamp 1, which no real version has, distinguishes it from {@link EMPTY_CONTEXT}, which is also the context of a
- * delete that had nothing to remove.
+ * The context of a read over HTTP that found no trace of the key (I1130). A write with this context replaces nothing,
+ * but shows that its writer has read the key. That distinguishes it from {@link EMPTY_CONTEXT}, which a delete that had
+ * nothing to remove also returns. The two differ only in the timestamp 1, which no real version has.
  */
 export const FOUND_NOTHING: CausalContext = { vector: VersionVector.EMPTY, stamp: 1 as Stamp };
 
@@ -59,8 +59,8 @@ export function contextOf(state: KeyState, expired = 0): CausalContext {
 }
 
 /**
- * The context to return for a retry whose first attempt was found, with the given `dot` and `stamp`. It covers that
- * earlier write, and what the request's context covered.
+ * The context to return to a client whose retried write turns out to have been applied already, with the given `dot`
+ * and `stamp`. It covers that earlier attempt, and all that the request's context covered.
  */
 export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp): CausalContext {
   return {
@@ -70,11 +70,15 @@ export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp)
 }
 
 /**
- * Shortens a context's version vector until it fits into a token. A write with a shortened context replaces fewer
- * versions than its client saw. The others remain as siblings, and the next read returns them again.
+ * Shortens a context's version vector until it fits into the token that a client receives. A write with a shortened
+ * context replaces fewer versions than its client saw. The others remain as siblings, and the next read returns them
+ * again.
  *
- * First, entries without a dot in `keep` are dropped, and among them last those in the clocks of the versions in
- * `read`. If that is not enough, entries with such a dot are dropped too, oldest first, unless `keep` is a single dot.
+ * The vector's entries are dropped in this order, as far as necessary:
+ *
+ * 1. Those that cover no dot in `keep`, and do not occur in the clocks of the versions that were `read`.
+ * 2. The other entries that cover no dot in `keep`.
+ * 3. Those that cover a dot in `keep`, oldest first. If `keep` is a single dot, its entry always stays.
  */
 export function boundContextVector(
   vector: VersionVector,

@@ -16,12 +16,13 @@ const OTHER_REMOVALS = 16;
 const PLACEHOLDERS = 2;
 
 /**
- * A marker in a change record, for a put whose writer had found the key absent. Such a version keeps its own expiry,
- * and does not share that of its siblings.
+ * A marker in a change record, for a put whose writer had found the key absent. Concurrent edits of a JSON value
+ * normally share the latest of their expiry times, but a version with this marker keeps its own.
  *
- * The marker is stored in the field for the newest timestamp that the writer had read. A write that creates a key has
- * no such timestamp, so earlier releases read the record as before. As a timestamp, the marker is a few hours after
- * 1970 began, and the rounding of that field does not change it.
+ * The marker is stored in the change record's field for the newest timestamp that the writer had read. A write that
+ * creates a key has no use for that field, so earlier releases read the record as before. Read as a timestamp, the
+ * marker is a few hours after 1970 began. The field is stored rounded, and this value is one that the rounding leaves
+ * unchanged.
  */
 export const EXPIRES_ALONE: number = 2 ** 35;
 
@@ -81,7 +82,8 @@ function skipMarks(reader: Reader): void {
   for (let dots = reader.uvarint() - PLACEHOLDERS; dots > 0; dots--) {
     const isNewActor = reader.uvarint() === 0;
     if (isNewActor && reader.uvarint() === 0) reader.u48();
-    // Skip the dot's event number. An actor that appears for the first time has its boot, birth and chain before it.
+    // Skip the dot's counter. The first time that an actor occurs in the change record, three more numbers precede
+    // the counter: the actor's `boot`, `birth` and `chain`.
     for (let numbers = isNewActor ? 4 : 1; numbers > 0; numbers--) reader.uvarint();
   }
 }

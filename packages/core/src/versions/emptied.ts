@@ -17,9 +17,10 @@ import { compareSiblings, type Sibling } from "./sibling.js";
 import type { VersionVector } from "./version-vector.js";
 
 /**
- * When an expired version is replaced by one without a value, the new dot is the original's with this added to its
- * actor's `birth`. Real births are below this number, so the new dot is unique. It is also higher than the original's,
- * so it wins against it under last-write-wins.
+ * To free space, an expired version is replaced by one without a value, which needs a dot of its own. That dot is the
+ * original's, with this number added to its actor's `birth` (the number of its lifetime). Real lifetimes have lower
+ * numbers, so the new dot is unique. It also sorts after the original's dot, so the replacement wins under
+ * last-write-wins.
  */
 const EMPTIED_BIRTHS = 2 ** 47;
 const NOTHING = new Uint8Array();
@@ -32,27 +33,29 @@ export interface ExpiringValue {
    */
   readonly endMs: number;
   /**
-   * Whether the version is an edit of a JSON value whose life could still be extended by a concurrent edit that has not
-   * arrived yet.
+   * Whether the version is an edit of a JSON value that may still get a later expiry. Concurrent edits share the latest
+   * of their expiry times, and another such edit may not have arrived yet.
    */
   readonly isEdit: boolean;
 }
 
 /**
- * The versions whose value is worth removing from the record once it has expired, mainly the large ones, sorted by
- * expiry. For `sharedFromMs`, see {@link withSharedExpiry}.
+ * The versions whose value is worth removing from the record once it has expired, which are mainly the large ones,
+ * sorted by expiry. `sharedFromMs` is the time from which this cluster has let concurrent edits share their latest
+ * expiry (see {@link withSharedExpiry}).
  */
 export function expiringValues(state: KeyState, sharedFromMs: number): ExpiringValue[] {
   const values = valued(state);
   const shared = withSharedExpiry(values, sharedFromMs);
   const found: ExpiringValue[] = [];
   for (const version of state.siblings) {
-    // A duplicate version of a retried write is not among `values`, and is skipped. It is removed together with the
-    // write's first version.
+    // If a retried write was applied twice, its second version is not among `values`, and is skipped here. That
+    // duplicate is removed together with the write's first version.
     const endMs = shared[values.indexOf(version)]?.expiresAtMs;
     if (endMs === undefined || version.dot.actor.birth >= EMPTIED_BIRTHS) continue;
-    // An edit that expired before this cluster began to share expiries is emptied even if it is small. A linked site
-    // that upgraded at another time would otherwise extend its life, and read a different value.
+    // Concurrent edits of a JSON value share their latest expiry, but only since this cluster's upgrade at
+    // `sharedFromMs`. An edit that expired before then has its value removed even if it is small. Otherwise a linked
+    // site that upgraded at another time could give it the later expiry, and read a different value.
     const hasEnded = endMs <= sharedFromMs && values.length > 1 && isEdit(version);
     const isLarge = version.value.length + (version.changes?.length ?? 0) >= limits.emptiedBytesMin;
     if (isLarge || hasEnded) found.push({ version, endMs, isEdit: isEdit(version) && !hasEnded });
@@ -80,8 +83,8 @@ export function isEmptied({ dot, value, expiresAtMs }: Sibling): boolean {
 }
 
 /**
- * Whether the only change to a state, since it had the vector `before`, is that expired versions which it knew already
- * were replaced by versions without a value.
+ * Whether a state has changed since it had the version vector `before`, but only by freeing the space of expired
+ * values: each new version is the replacement, without a value, of an expired version that `before` covers.
  */
 export function isOnlyEmptied({ siblings }: KeyState, before: VersionVector): boolean {
   const added = siblings.filter(({ dot }) => !before.covers(dot));
@@ -89,8 +92,9 @@ export function isOnlyEmptied({ siblings }: KeyState, before: VersionVector): bo
 }
 
 /**
- * The version without a value that replaces an expired one. It keeps all deduplication records of the original. So a
- * late retry still finds that its write was applied, and a duplicate version of that write is removed.
+ * Creates the version without a value that replaces an expired version, to free its space. The replacement keeps all
+ * deduplication records of the original. So a late retry still finds that its write was applied, and a second version
+ * that a retry has created elsewhere is still removed as a duplicate.
  */
 function emptiedOf(original: Sibling): Sibling {
   const { instance, boot, birth, chain } = original.dot.actor;

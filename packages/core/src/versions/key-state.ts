@@ -107,8 +107,8 @@ export function newestExpired(state: KeyState, nowMs: number, sharedFromMs = 0):
 }
 
 /**
- * The largest stamp of a sibling, or {@link NO_STAMP}. It is also the largest that the vector covers, because a write's
- * stamp exceeds those of the versions it replaces.
+ * The largest timestamp among the state's siblings, or {@link NO_STAMP} if it has none. No replaced write of this state
+ * has a larger one, because a write's timestamp exceeds those of the versions that it replaces.
  */
 export function newestStamp(state: KeyState): Stamp {
   let newest = NO_STAMP;

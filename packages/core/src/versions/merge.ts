@@ -34,10 +34,10 @@ export function merge(a: KeyState, b: KeyState, mode: ConflictMode): KeyState {
 }
 
 /**
- * Removes the siblings that a merge keeps, but that are obsolete for another reason:
+ * Removes the siblings that merging two states by their vectors keeps, but that are obsolete for another reason:
  *
- * - If a retried write got two dots and one of them was replaced, the other one is removed too. For `past`, see
- *   {@link withoutReplacedDuplicates}.
+ * - If a retried write was applied twice and one of its two versions was replaced, the other one is removed too. `past`
+ *   looks up older deduplication records for that (see {@link withoutReplacedDuplicates}).
  * - A *touch*, which only changes the expiry of a value, is removed if that value was deleted.
  * - With last-write-wins only one version remains, even if several were written while the bucket had another mode.
  *

@@ -16,37 +16,45 @@ export interface Operation {
 }
 
 /**
- * Tags for special kinds of write, which are stored in the upper 32 bits of an operation's `check`. Storing them there
- * is compatible with all releases, because each passes a `check` on unchanged.
+ * Tags for special kinds of write: the undo of a conflict's resolution, an increment by release 0.2, and a delete by
+ * expiry. A tag takes the upper 32 bits of the write's fingerprint (`Operation.check`). That is compatible with all
+ * releases, because each passes a `check` on unchanged.
  */
 const RESTORING = 0x756e646fn;
 const COUNTING = 0x636e7472n;
 const EXPIRING = 0x65787079n;
 
 /**
- * Whether an operation's `check` is that of a function call: a write that a replica computes from the key's current
- * value. Such a call has a check of only 32 bits. The versions that it writes use the upper 32 bits for a tag (see
- * {@link marked}).
+ * Whether a write's fingerprint (`check`) shows that the write is a function call: one that a replica computes from the
+ * key's current value, such as a patch. Such a call has a fingerprint of only 32 bits. That leaves the upper 32 bits
+ * free for a tag in the versions that the call writes (see {@link marked}).
  */
 export function isOfFunction(check: bigint): boolean {
   return check >> 32n === 0n;
 }
 
 /**
- * Whether a deduplication record that has a write's idempotency key really belongs to that write, judged by their
- * `check` fingerprints. A write with the check 0 matches any record, because its key already identifies all that it
- * does. A 32-bit check matches the lower half of a record's check, whose upper half may hold a tag.
+ * Whether a deduplication record with the same idempotency key as a write really belongs to that write. The arguments
+ * are their `check` fingerprints, which say what each write does. A write with the check 0 matches any record, because
+ * its idempotency key is derived from all that it does. A 32-bit check is compared with the lower half of the record's
+ * check, whose upper half may hold a tag for the kind of write.
  */
 export function isSameCheck(ofWrite: bigint, ofReceipt: bigint): boolean {
   return ofWrite === ofReceipt || ofWrite === 0n || ofWrite === BigInt.asUintN(32, ofReceipt);
 }
 
-/** The operation with the upper 32 bits of its `check` replaced by the tag `mark`. */
+/**
+ * A copy of the operation that is tagged as a special kind of write: the upper 32 bits of its fingerprint (`check`) are
+ * replaced by `mark`.
+ */
 export function marked<O extends Operation>(operation: O, mark: bigint): O {
   return { ...operation, check: (mark << 32n) | BigInt.asUintN(32, operation.check) };
 }
 
-/** Tags the operation as an undo. The write of an undo may exceed the usual limits on siblings. */
+/**
+ * Tags the operation as the undo of a conflict's resolution, which writes the conflicting versions again. Such a write
+ * may exceed the usual limits on siblings.
+ */
 export function asRestoring<O extends Operation>(operation: O): O {
   return marked(operation, RESTORING);
 }
@@ -56,16 +64,18 @@ export function isRestoring(operation: Operation | undefined): boolean {
 }
 
 /**
- * Whether the operation is tagged as an increment of an item, as release 0.2 wrote them (decision 82).
+ * Whether the operation is tagged as the increment of a number in an item. Only release 0.2 wrote this tag (decision
+ * 82).
  *
- * If such a write is applied twice, with two dots, neither version is dropped as a duplicate. A merge counts the
- * increment once, but only if every writer whose context covers one of the dots has also seen its deduplication record.
+ * If a retry applies such a write twice, with two dots, both versions are kept, although they are duplicates. Merging
+ * their values counts the increment only once. That relies on a condition: every writer whose context covers one of the
+ * two dots must also have seen the write's deduplication record.
  */
 export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;
 }
 
-/** Marks the operation as an expiry: a delete that no client has asked for. */
+/** Tags the operation as a delete that was caused by an item's expiry, and that no client has asked for. */
 export function asExpiring<O extends Operation>(operation: O): O {
   return marked(operation, EXPIRING);
 }
@@ -94,8 +104,9 @@ export function forwardedOperation(instance: number, random: Uint8Array): Operat
 }
 
 /**
- * The instance ID of the member that created this idempotency key when it forwarded the write. Undefined if a client
- * created the key, in which case a retry may come through any member.
+ * A member that forwards a write without an idempotency key creates one for it, and only that member can retry the
+ * write. This returns that member's instance ID. It returns undefined if a client created the key, in which case a
+ * retry may come through any member.
  */
 export function forwarderOf({ id, check }: Operation): number | undefined {
   const instance = id.subarray(0, INSTANCE_BYTES).reduceRight((sum, byte) => sum * 256 + byte, 0);
@@ -103,8 +114,9 @@ export function forwarderOf({ id, check }: Operation): number | undefined {
 }
 
 /**
- * Whether both operations were generated by the same client, and `earlier` before `later`. Such ids share their first
- * bytes, and end in a counter. An id that is the hash of an application's own idempotency key belongs to no client.
+ * Whether the same client generated the idempotency keys of both operations, and `earlier` before `later`. The keys
+ * that one client generates share their first bytes, and end in a counter. A key that the application has chosen is
+ * stored as a hash, and so matches no client.
  */
 export function isEarlierOfClient(earlier: Operation, later: Operation): boolean {
   for (let at = 0; at < OPERATION_CLIENT_BYTES; at++) if (earlier.id[at] !== later.id[at]) return false;
@@ -116,8 +128,9 @@ export function compareOperations(a: Operation, b: Operation): number {
 }
 
 /**
- * An operation's `check` without the random lower half that a call's first attempt may have. Operations are compared
- * without it, so that a first attempt and its retry count as one write even if both got a dot.
+ * An operation's fingerprint (`check`) in the form in which operations are compared. The first attempt of a call from
+ * an AWS SDK may have a random lower half, which its retry lacks (base/call-check.ts). That half is cleared here, so
+ * that both attempts count as one write even if each has created a version.
  */
 function withoutAttempt(check: bigint): bigint {
   return isFirstAttempt(low32(check)) ? (check >> 32n) << 32n : check;

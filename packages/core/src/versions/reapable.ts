@@ -21,19 +21,20 @@ export function reapableFromMs(state: KeyState): number {
   for (const { deleted, expiresAtMs = Infinity } of state.siblings) {
     if (!deleted) fromMs = Math.max(fromMs, expiresAtMs + limits.clockSkewMaxMs);
   }
-  // The versions carry the deduplication records of the most recently replaced writes, so the journal is not needed
-  // here.
+  // The state must stay until no client can retry any of its writes. Its versions carry the deduplication records of
+  // the most recent ones, so the older records in the journal need not be read.
   for (const { stamp } of operationsOf(state)) fromMs = Math.max(fromMs, stampMs(stamp) + limits.operationMemoryMs);
   return fromMs;
 }
 
 /**
- * Describes the retries that may still exist of the writes which this state has replaced, for those with an idempotency
- * key.
+ * One entry for each write with an idempotency key that this state has replaced, which says where and until when a
+ * retry of that write may have been applied.
  *
- * A retry may have been applied elsewhere with a dot of its own. Only this state's deduplication record shows that this
- * duplicate was replaced too. Each retry may have been coordinated until `untilMs`, in milliseconds since the epoch, by
- * the instance `by`, or by any member if that is undefined.
+ * Such a retry may have created a duplicate version on another member. Only this state's deduplication record shows
+ * that the duplicate is obsolete too, so garbage collection must take it into account. The retry may have been
+ * coordinated until `untilMs`, in milliseconds since the epoch, by the instance `by`, or by any member if that is
+ * undefined.
  */
 export function possibleRetries({ siblings }: KeyState): { untilMs: number; by: number | undefined }[] {
   return siblings

@@ -24,16 +24,17 @@ const INSTANCE_HEADER_BYTES = 7;
 export interface VectorBound {
   /** The encoded size above which actors are removed. */
   readonly bytesMax: number;
-  /** Dots that must remain covered: those of the current siblings. */
+  /** The dots that the version vector must still cover after it is truncated: those of the current siblings. */
   readonly keep: readonly Dot[];
   /**
-   * Selects the vector's entries (lifetimes) that are removed last, because other replicas may still hold their
-   * versions, which would then come back as siblings (I660).
+   * Selects the entries (lifetimes) that truncation removes from the version vector last. Other replicas may still hold
+   * replaced versions that these entries cover, and without the entries those versions would come back as siblings
+   * (I660).
    */
   readonly isSpared?: ((events: LifetimeEvents) => boolean) | undefined;
   /**
-   * The vector's entry (lifetime) in which the caller creates new dots. It is never truncated, because a dot might then
-   * be used twice.
+   * The entry (lifetime) of the version vector in which the caller creates new dots. Truncation never removes it,
+   * because its counters would start again, and a dot might be used twice.
    */
   readonly minting?: Lifetime & { readonly instance: number };
   /**
@@ -101,9 +102,10 @@ function lifetimesByInstance({ lifetimes }: VersionVector): Map<number, number> 
 }
 
 /**
- * The encoded bytes that are saved by reducing a vector's entry `events` to the chains in `runs`. This can be negative,
- * if a remaining chain takes more bytes than the run that it was part of. `left` counts each instance's remaining
- * entries: removing the last one also saves the instance's header.
+ * How many bytes of an encoded version vector are saved if truncation reduces its entry `events` to the counters in
+ * `runs`. The result can be negative, because removing some counters can break up one run of the run-length encoding
+ * into several. `left` counts each instance's remaining entries: removing the last one also saves the instance's
+ * header.
  */
 function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<number, number>): number {
   const before = eventsBytes(events);
@@ -112,12 +114,12 @@ function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<n
 }
 
 /**
- * The entries (lifetimes) of a version vector in the order in which truncation removes them. Those of departed
- * instances go first, and those that `bound.isSpared` selects go last.
+ * The entries (lifetimes) of a version vector in the order in which truncation removes them. Those of instances that
+ * have left the cluster go first, and those that `bound.isSpared` selects go last.
  *
- * Within each group, an entry goes earlier the more newer entries its own instance has. Ordering by `boot` alone would
- * not do: the restart counts of different instances can't be compared, and a node that restarts daily must not push out
- * the recent entries of the others.
+ * Otherwise, entries are ranked by how many newer entries the same instance has, and the one with the most goes first.
+ * Ordering by the count of starts (`boot`) alone would not do: the counts of different nodes can't be compared, and a
+ * node that restarts daily must not push out the recent entries of the others.
  */
 function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonly LifetimeEvents[] {
   const { lifetimes } = vector;
@@ -141,8 +143,8 @@ function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonl
 }
 
 /**
- * What must remain of one vector entry (`events`) when it is truncated: the counters of those chains that have a dot in
- * `keep`.
+ * What must remain of one entry (`events`) of a version vector when the vector is truncated: the counters that are
+ * needed to cover the dots in `keep`.
  */
 function keptRuns(events: LifetimeEvents, keep: readonly Dot[]): ChainRuns {
   let runs = NO_CHAINS;

@@ -18,8 +18,8 @@ import type { VersionVector } from "./version-vector.js";
 
 const NONE: readonly never[] = [];
 /**
- * The most deduplication records that a new version inherits from those which the replaced versions carried:
- * `FALLBACK_PASSES_MAX` if a fallback writes the version, and otherwise `PASSED_ON_MAX`. Without a limit, a client that
+ * A new version may inherit the deduplication records that the versions which it replaces were carrying. It inherits at
+ * most `FALLBACK_PASSES_MAX` if a fallback writes it, and otherwise `PASSED_ON_MAX`. Without a limit, a client that
  * alternates writes with and without an idempotency key would make each version larger than the last.
  */
 const FALLBACK_PASSES_MAX = 64;
@@ -31,12 +31,16 @@ export const PASSED_ON_MAX = 256;
  */
 export interface Receipting {
   /**
-   * The write's idempotency key, if it is stored only among the version's deduplication records, and not as the
-   * version's own `operation`. Two attempts of the write then remain separate versions, and are not collapsed as
-   * duplicates. That is necessary if they may have been computed from different values.
+   * The write's idempotency key, if it is to be stored only among the version's deduplication records, and not as the
+   * version's own `operation`. A retry is still recognized. But if two attempts of the write are both applied, their
+   * versions remain separate siblings, and are not collapsed as duplicates. That is necessary if the attempts may have
+   * been computed from different values.
    */
   readonly receipt?: Operation | undefined;
-  /** A lower limit than {@link PASSED_ON_MAX} on the deduplication records that the version inherits. */
+  /**
+   * The most deduplication records that the new version inherits from the versions that it replaces, if that is to be
+   * fewer than {@link PASSED_ON_MAX}.
+   */
   readonly passedOnMax?: number | undefined;
 }
 
@@ -62,15 +66,16 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
 /**
  * The deduplication records that a new version must carry for the versions that it replaces.
  *
- * It always carries the record of each replaced version's own write, however old that is, because an owner that was
- * down for hours may return with a duplicate of that write.
+ * The new version always carries the record of each replaced version's own write, however old that is. An owner that
+ * was down for hours may return with a duplicate version of that write, and the record shows that the duplicate is
+ * obsolete too.
  *
- * If a replaced version has no idempotency key, the new version also inherits the records that this version carried. It
- * leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
+ * If a replaced version has no idempotency key, the new version also inherits the records that the replaced one
+ * carried. It leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
  *
  * With `all`, it inherits from every replaced version and regardless of age, up to `FALLBACK_PASSES_MAX`. A fallback
- * does that, because the owners, which would remember these records, have not seen its versions yet. Other members may
- * hold duplicates of any of these writes.
+ * sets `all`, because the owners have not seen its versions yet, and so have none of these records in their journals.
+ * Other members may hold duplicates of any of these writes.
  */
 export function operationsReplaced(
   replaced: readonly Sibling[],
@@ -91,9 +96,9 @@ export function operationsReplaced(
 }
 
 /**
- * Selects from the `known` deduplication records those of versions that the client has seen (`seen`), but that the
- * coordinator's `state` never contained. The client's write replaces these versions too, so it must carry their
- * records.
+ * Selects, from the `known` deduplication records, those of versions that a writing client has seen (`seen`), but that
+ * its coordinator has never received (they are not covered by `state`). The client's write replaces these versions too,
+ * so the new version must carry their records.
  */
 export function operationsMissing(
   known: readonly PastOperation[],
@@ -114,8 +119,8 @@ export function operationsLeaving(states: readonly KeyState[], merged: KeyState)
     for (const each of siblings) if (!holdsDot(merged.siblings, each.dot)) gone.push(each);
   const leaving = operationsOf({ siblings: gone });
   if (leaving.length === 0) return NONE;
-  // Group the records by their dot's counter. A batch of patches leaves hundreds of records, and comparing every pair
-  // would be too slow.
+  // Group the deduplication records by their dot's counter, to find equal ones quickly. A batch of patches leaves
+  // hundreds of records, and comparing every pair would be too slow.
   const byCounter = new Map<number, PastOperation[]>();
   const isNew = (past: PastOperation): boolean => {
     const known = byCounter.get(past.dot.n) ?? [];
@@ -161,8 +166,9 @@ export function withoutReplacedDuplicates(
     left -= duplicates.length * siblings.length;
     return left < 0 ? NONE : siblings.filter((other) => !isOf(other, operation) && coversAny(other, duplicates));
   };
-  // Two retried writes that each replace whatever they find can each have replaced an attempt of the other. Removing
-  // both would lose both writes, so in that case both stay.
+  // Two writes that each replace whatever they find may both have been applied twice, and each may have replaced one
+  // attempt of the other. The remaining version of each then looks like the duplicate of a replaced write. Removing
+  // both versions would lose both writes, so in that case both stay.
   const isReplaced = (sibling: Sibling): boolean =>
     replacersOf(sibling).some((other) => !replacersOf(other).includes(sibling) && left >= 0);
   const kept = siblings.filter((sibling) => !isReplaced(sibling));

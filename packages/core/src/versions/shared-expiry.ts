@@ -27,8 +27,9 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
   let createdAtMs = Infinity;
   for (const edit of edits) {
     if (endOf(edit) < endOf(last)) {
-      // An edit that had expired before the longer-lived edits' value was created belongs to an earlier value of the
-      // key, and must not be revived (I918). The same holds for one that had expired before `sharedFromMs`.
+      // Do not give an edit the later expiry if it had expired before the longer-lived edits' value was first
+      // created. It then belongs to an earlier value of the key, and must not come back (I918). The same holds if it
+      // had expired before `sharedFromMs`, when the cluster began to share expiries.
       if (endOf(edit) <= Math.max(createdAtMs, sharedFromMs)) break;
       prolonged.add(edit);
     }
@@ -38,9 +39,9 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
 }
 
 /**
- * Whether a version is an edit of a JSON value, which shares its expiry with concurrent edits. It must have a context
- * or a change record. Both are tested, because a key's first update has a change record but no context, and a bucket
- * that keeps no change records has only contexts.
+ * Whether a version is an edit of a JSON value, and so shares the latest expiry of all concurrent edits. An edit's
+ * writer has read the key, which shows in a context or in a change record. Either is enough, because a key's first
+ * update has a change record but no context, and a bucket that keeps no change records has only contexts.
  */
 export function isEdit(version: Sibling): boolean {
   const { deleted, changes, origin } = version;
@@ -49,8 +50,9 @@ export function isEdit(version: Sibling): boolean {
 }
 
 /**
- * Whether a version was copied by an undo, or by an import into a new key. Such a version always has a change record,
- * but does not count as an edit: it already has the effective expiry of its original.
+ * Whether a version is a copy of another, written by the undo of a conflict's resolution, or by an import into a new
+ * key. A copy has a change record like an edit, but does not share the expiry of concurrent edits. It already has the
+ * expiry that was in effect for its original.
  */
 function isCopy({ operation, clock, dot }: Sibling): boolean {
   const { lifetimes } = clock.before(dot);

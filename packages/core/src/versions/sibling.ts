@@ -36,14 +36,17 @@ export interface Touch {
    * writes is itself a touch (a mere change of the expiry).
    */
   readonly repeats: VersionVector;
-  /** The newest timestamp among the writes in `repeats`. */
+  /**
+   * The newest timestamp among the writes that really set the value (`repeats`), as opposed to just changing its
+   * expiry.
+   */
   readonly stamp: Stamp;
 }
 
 /** One version of a key. It is immutable, and equal on every replica. A tombstone is a sibling with `deleted`. */
 export interface Sibling {
   readonly dot: Dot;
-  /** The writes that the client had seen, and this dot. */
+  /** The version's vector clock. It covers the writes that its writer had seen, and the version's own dot. */
   readonly clock: VersionVector;
   readonly stamp: Stamp;
   readonly deleted: boolean;
@@ -68,7 +71,10 @@ export interface Sibling {
   readonly touch?: Touch | undefined;
 }
 
-/** The fields of a version that only format 3 of an encoded state can store. */
+/**
+ * The fields of a version that only the format `EXTENDED` of an encoded state can store: its change record, and its
+ * marking as a touch.
+ */
 export type Extension = Pick<Sibling, "changes" | "touch">;
 
 const NOTHING = new Uint8Array();

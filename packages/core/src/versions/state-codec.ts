@@ -65,8 +65,9 @@ export interface LiveHeader {
 const NO_EXPIRIES: readonly number[] = [];
 
 /**
- * How many of a state's values have not reached their own expiry at `nowMs`. A read may show more, because concurrent
- * edits of a JSON value share the latest expiry (I917). But if the result is 0, a read shows none.
+ * How many of a state's values have not reached their own expiry at `nowMs`. A read may show more values, because an
+ * expired edit of a JSON value stays visible until all concurrent edits have expired too (I917). But if the result is
+ * 0, a read shows none.
  */
 export function liveAt({ valued: count, expiries }: LiveHeader, nowMs: number): number {
   let live = count;
@@ -204,7 +205,8 @@ function decodeSibling(reader: Reader, vector: VersionVector): Writable<Sibling>
   const origin = decodeOrigin(reader, flags);
   const contentType = decodeText(reader);
   const value = reader.blob();
-  // All siblings have the same fields, so that code which V8 has optimized for one kind serves the others too.
+  // Give every decoded sibling the same fields, even if they are undefined. V8 then sees only one shape of object,
+  // and its optimized code serves all siblings.
   return {
     dot,
     clock,
@@ -255,7 +257,10 @@ function decodeReplaced(reader: Reader): Uint8Array {
   return replaced;
 }
 
-/** The vector covers the sibling's dot, so the dot is encoded by the position of its lifetime in the vector. */
+/**
+ * Encodes a sibling's dot, which the state's version vector must cover. To save space, the dot refers to its lifetime
+ * by that entry's index in the vector.
+ */
 function encodeCoveredDot(writer: Writer, { actor, n }: Dot, vector: VersionVector): void {
   writer.uvarint(vector.placeOf(actor));
   writer.uvarint(actor.chain);

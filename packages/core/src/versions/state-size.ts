@@ -21,8 +21,8 @@ export interface StateSize {
   /** The total number of actors in the siblings' clocks, as a response would list them one by one. */
   clockActors: number;
   /**
-   * The number of siblings whose clock equals the state's vector, and is therefore not encoded separately. After a
-   * merge, each may need a copy of its own.
+   * The number of siblings whose clock equals the state's version vector, and is therefore not encoded separately. If a
+   * merge changes the state's vector, each of these clocks may have to be encoded in full.
    */
   sharedClocks: number;
   /** The total size of the deduplication records that the siblings carry for replaced writes. */

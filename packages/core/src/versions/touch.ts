@@ -10,8 +10,9 @@ import { decodeVector, encodeVector } from "./vector-codec.js";
 import { VersionVector } from "./version-vector.js";
 
 /**
- * Encodes the field `PutCommand.touch`, which marks a write as changing only the expiry of the versions that its client
- * has `read`. It holds the dots and the newest timestamp of the writes that really set the value.
+ * Encodes the field `PutCommand.touch` for a write that changes only the expiry of the versions that its client has
+ * `read`. The field holds the dots and the newest timestamp of the writes that really set the value, so that replicas
+ * can discard this write if a concurrent delete has removed those.
  */
 export function touchOf(read: readonly Sibling[]): Uint8Array {
   let repeats = VersionVector.EMPTY;

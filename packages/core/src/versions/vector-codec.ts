@@ -115,7 +115,10 @@ function decodeRuns(reader: Reader): ChainRuns {
   return runs;
 }
 
-/** 48 bits are enough for a thousand events a second over nine thousand years. */
+/**
+ * Reads one counter of a version vector, and refuses it if it has more than 48 bits. That many are enough for a
+ * thousand writes a second over nine thousand years.
+ */
 function decodeCounter(reader: Reader): number {
   const counter = reader.uvarint();
   if (counter > COUNTER_MAX) throw new MalformedError("a counter above 2^48 - 1");

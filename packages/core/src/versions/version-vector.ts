@@ -172,7 +172,9 @@ export class VersionVector {
     return this.covers(dot) ? this : this.union(VersionVector.of(dot));
   }
 
-  /** This vector as it was just before the dot, which must be its actor's last event here. */
+  /**
+   * A copy of this vector without the write `dot`, which must be the last write of its actor that the vector covers.
+   */
   before({ actor, n }: Dot): VersionVector {
     const earlier: LifetimeEvents[] = [];
     for (const events of this.lifetimes) {
@@ -183,7 +185,7 @@ export class VersionVector {
     return VersionVector.ofLifetimes(earlier);
   }
 
-  /** This vector without the chains that have no events in `mask`. */
+  /** A copy of this vector that keeps only the counters of actors which also occur in `mask`. */
   maskedBy(mask: VersionVector): VersionVector {
     if (mask.dominates(this)) return this;
     const masked: LifetimeEvents[] = [];
@@ -243,8 +245,8 @@ function orderRuns(a: ChainRuns, b: ChainRuns): number {
 }
 
 /**
- * The most actors of a version's clock that a response lists. Clocks are run-length encoded, so a few kilobytes can
- * stand for millions of actors, whose list would fill the memory.
+ * The most actors of a version's vector clock that a response to a client lists. Clocks are run-length encoded, so a
+ * few kilobytes can stand for millions of actors, and listing them one by one would fill the memory.
  */
 export const SHOWN_ACTORS_MAX = 65_536;
 

@@ -26,11 +26,14 @@ export interface WriteRequest extends Extension, Receipting {
   readonly instance: number;
   /**
    * The key's current lifetime on this node, from its local record. It determines the actor of the new dot. Undefined
-   * if there is no local record, or if this node no longer trusts the actors from the run of its process in which that
-   * lifetime began.
+   * if there is no local record, or if the node must not continue that lifetime because it may have forgotten some of
+   * its dots, as after a crash.
    */
   readonly lifetime: Lifetime | undefined;
-  /** A lifetime that was never used for any key. The write creates its dot in it if `lifetime` can't be continued. */
+  /**
+   * A new lifetime, which this node has never used for any key. The write's dot is created in this one if the key's
+   * current `lifetime` can't be continued.
+   */
   readonly fresh: Lifetime;
   readonly context: CausalContext;
   /**
@@ -47,8 +50,8 @@ export interface WriteRequest extends Extension, Receipting {
   readonly origin: Origin;
   readonly operation?: Operation | undefined;
   /**
-   * The deduplication records of versions that the context covers, but that the coordinator's state never contained.
-   * The new version replaces these versions too, so it carries their records.
+   * The deduplication records of versions that the client's context covers, but that the coordinator has never
+   * received. The new version replaces these versions too, so it must carry their records.
    */
   readonly missing?: readonly PastOperation[];
   readonly isCurrentInstance?: (instance: number) => boolean;
@@ -60,11 +63,14 @@ export interface WriteResult {
   /** The context for the client: covers this write and what the request's context covered, and nothing else. */
   readonly context: CausalContext;
   /**
-   * The lifetime in which the dot was created. The caller must store it in the same batch as the state. It equals the
-   * request's `fresh` if a new lifetime was started.
+   * The lifetime in which the write's dot was created. The caller must store it in the key's record, in the same batch
+   * as the state. If the write has started a new lifetime, this is `WriteRequest.fresh`.
    */
   readonly lifetime: Lifetime;
-  /** The number of actors removed because the vector was too large, for a metric. */
+  /**
+   * The number of actors that were removed from the key's version vector because it was too large. It is reported in a
+   * metric.
+   */
   readonly retired: number;
 }
 
@@ -165,8 +171,9 @@ export function isUnused(lifetime: Lifetime, instance: number, state: KeyState, 
 }
 
 /**
- * Chooses the lifetime in which the write's dot is created. That is the key's current lifetime on this node, unless
- * there is none, the node has forgotten some of its writes, or it has too many chains. Then it is `request.fresh`.
+ * Chooses the lifetime in which the write's dot is created. Normally that is the key's current lifetime on this node.
+ * The unused lifetime `request.fresh` is chosen instead if the key has no current one, if the node has forgotten some
+ * of its own writes in the current one, or if that has too many chains of concurrent writes.
  */
 function lifetimeToMint(state: KeyState, request: WriteRequest, seen: VersionVector): Lifetime {
   const { instance, fresh } = request;
@@ -183,10 +190,10 @@ function lifetimeToMint(state: KeyState, request: WriteRequest, seen: VersionVec
 
 /**
  * Creates the dot for a new write. A node's writes of a key form *chains*, each with its own counter in the vector. The
- * write continues the lowest chain that its writer has seen to the end, or else starts a new chain.
+ * write continues the lowest chain of which its writer has seen every write, or else starts a new chain.
  *
- * So no clock has gaps: a clock that covers a dot may cover all earlier dots of that chain, because each of their
- * writers had seen the one before.
+ * So a single counter can describe what a writer has seen of a chain, without gaps: whoever has seen a write has in
+ * effect seen all earlier writes of its chain, because each of their writers had seen the one before.
  */
 function nextDot(state: KeyState, minting: Lifetime & { readonly instance: number }, seen: VersionVector): Dot {
   const { instance, boot, birth } = minting;

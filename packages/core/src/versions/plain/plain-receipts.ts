@@ -11,8 +11,9 @@ import type { Cursor } from "./cursor.js";
 export const NO_RECEIPTS: readonly Uint8Array[] = [];
 export const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
 /**
- * The most deduplication records in a state that the fast path handles. It compares those of two states pair by pair,
- * so a state with more takes the general path. A full round of batched patches leaves 161.
+ * The most deduplication records that a state may have on the fast path. The fast path compares the records of two
+ * states pair by pair, so a state with more takes the general path. The largest batch of patches on one key leaves 161
+ * records, and so still fits.
  */
 const RECEIPTS_MAX = 192;
 
@@ -60,7 +61,8 @@ export class PlainReceipts {
 
   /** Whether one of the deduplication records equals the encoded record in `bytes` from `from` to `end`. */
   includes(bytes: Uint8Array, from: number, end: number): boolean {
-    // Comparing prefixes is enough, because no encoded record is a prefix of another.
+    // `#has` only tests whether a record begins with these bytes. That is enough, because no encoded deduplication
+    // record is a prefix of another.
     return this.#has(bytes, from, end);
   }
 
@@ -75,9 +77,12 @@ export class PlainReceipts {
   }
 
   /**
-   * Divides the deduplication records when a new version with the timestamp `stamp` replaces this state, and returns
-   * one part. `passed on` are those that the new version keeps: the first `passedOnMax` that are recent enough to be
-   * retried, as in retries.ts. `leaving` are all the others.
+   * When a new version with the timestamp `stamp` replaces this state, the state's deduplication records fall into two
+   * groups. This returns the group that `which` names:
+   *
+   * - `passed on`: the records that the new version inherits. These are the first `passedOnMax` whose writes are recent
+   *   enough to be retried, as in retries.ts.
+   * - `leaving`: all others, which move to the journal.
    */
   select(which: "passed on" | "leaving", stamp: Stamp, passedOnMax: number): readonly Uint8Array[] {
     const sinceMs = stampMs(stamp) - limits.operationMemoryMs;

@@ -23,12 +23,18 @@ import type { VersionVector } from "../version-vector.js";
 const TEXT_BYTES_MAX = 64;
 const { extension, flag, FORMAT } = stateLayout;
 const PLAIN_FLAGS = flag.BY_FALLBACK | flag.WITH_CONTEXT | flag.WITH_OPERATION | flag.WITH_WRITER | flag.WITH_REPLACED;
-/** The flags of a version that must agree with what the state's header says. */
+/**
+ * The flags of an encoded version that say whether it is a tombstone, and whether it expires. The header of the encoded
+ * state says both too, and the two must agree.
+ */
 const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
 const NOTHING = new Uint8Array();
 const scratch = /* @__PURE__ */ new Writer(noText);
 
-/** A write that replaces everything that its coordinator has, or creates the key. */
+/**
+ * A write that the fast path can apply: it replaces all versions of the key that its coordinator has, or creates the
+ * key.
+ */
 export interface ReplacingWrite extends Extension, Receipting {
   readonly instance: number;
   readonly lifetime: Lifetime;
@@ -53,8 +59,8 @@ export class PlainState {
   readonly #cursor = new Cursor();
   readonly #vector = new PlainVector();
   /**
-   * A scratch vector that is used only to skip two encoded vectors: a version's own clock, and the dots of the writes
-   * whose expiry it changes (`Touch.repeats`).
+   * A scratch vector, whose content is never used. The parser reads two encoded vectors into it just to get past them:
+   * the version's own clock and, in a touch, the dots of the writes that set the value (`Touch.repeats`).
    */
   readonly #clock = new PlainVector();
   #vectorAt = 0;
@@ -79,15 +85,19 @@ export class PlainState {
   /** When the value expires, in milliseconds since the epoch; Infinity if it never does. */
   expiresAtMs = Infinity;
 
-  /** Reads a state. Returns false if the bytes are not a plain state. */
+  /**
+   * Points this object at an encoded state. Returns false unless the state is plain: it has a single version, whose
+   * writer had seen all earlier writes.
+   */
   read(bytes: Uint8Array): boolean {
     return this.#read(bytes, PLAIN_FLAGS);
   }
 
   /**
-   * Like {@link read}, for a stored state that will be replaced as a whole. It also accepts a single version that has
-   * won against a concurrent one, and whose clock therefore covers less than the state's vector. So the result may be
-   * used for a merge, for a write only under last-write-wins, and never for a read.
+   * Like {@link read}, for a stored state that will be replaced as a whole. This also accepts a state whose single
+   * version has won against a concurrent one, so that the version's clock covers less than the state's vector. Such a
+   * state may be merged with an arriving one. But the fast path may apply a write to it only under last-write-wins, and
+   * must never serve a read from it.
    */
   readToReplace(bytes: Uint8Array): boolean {
     return this.#read(bytes, PLAIN_FLAGS | flag.OWN_CLOCK);
@@ -138,7 +148,7 @@ export class PlainState {
     this.#valueStamp = 0;
   }
 
-  /** The encoded version vector, as a context's token contains it. */
+  /** The state's version vector in encoded form, which can be copied as it is into the context token for a client. */
   get vector(): Uint8Array {
     return this.#cursor.bytes.subarray(this.#vectorAt, this.#vectorEnd);
   }
@@ -180,8 +190,9 @@ export class PlainState {
   }
 
   /**
-   * Whether merging the stored state `held` with this state would give exactly this state, in both conflict modes. That
-   * is so if this state's vector covers all of `held`, and its version is unknown to `held` and has a newer timestamp.
+   * Whether this state can simply overwrite the stored state `held`, because merging the two would give exactly this
+   * state, both with siblings and with last-write-wins. That is so if this state's vector covers that of `held`, and
+   * this state's version is unknown to `held` and has a newer timestamp.
    */
   replaces(held: PlainState): boolean {
     const isNewer = this.stamp > held.stamp && this.#valueStamp >= held.#valueStamp;
@@ -204,8 +215,8 @@ export class PlainState {
     const place = this.#vector.placeOf(instance, lifetime);
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
-    // The new timestamp must exceed the old one. If it does not, as when the old version already has the largest
-    // possible timestamp, the general path handles the write.
+    // The fast path requires the new version's timestamp to exceed the old version's. If it does not, as when the
+    // old version already has the largest possible timestamp, write.ts handles the write instead.
     const isNewest = stamp > this.stamp && (write.touch?.stamp ?? stamp) >= this.#valueStamp;
     if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return undefined;
     const start = into.length;
@@ -252,8 +263,9 @@ export class PlainState {
   }
 
   /**
-   * The deduplication records that this state carries, and that a {@link write} with this timestamp would not carry on.
-   * The caller must move them to the journal. They are views of this state's bytes.
+   * The deduplication records of earlier writes that this state carries, and that a new version with this timestamp
+   * would not inherit (see {@link write}). The caller must move them to the journal. They are views of this state's
+   * bytes.
    */
   leavingAt(stamp: Stamp, passedOnMax = PASSED_ON_MAX): readonly Uint8Array[] {
     return this.#past.select("leaving", stamp, this.#operationAt === 0 ? passedOnMax : 0);
@@ -272,8 +284,8 @@ export class PlainState {
   }
 
   /**
-   * Encodes into `scratch` the deduplication records that the new version must carry. `n` is the counter of the new
-   * version's dot.
+   * Encodes into `scratch` the deduplication records that the version which replaces this state must carry. `n` is the
+   * counter of that new version's dot.
    */
   #writeReceipts({ receipt, stamp, instance, lifetime, passedOnMax = PASSED_ON_MAX }: ReplacingWrite, n: number): void {
     scratch.reset();
@@ -287,8 +299,8 @@ export class PlainState {
   }
 
   /**
-   * Appends to `scratch` the deduplication record of the write that created this version, in the form in which a later
-   * version carries it. The version must have an operation.
+   * Appends to `scratch` the deduplication record of the write that created this state's version, encoded as the
+   * version that replaces it will carry it. That write must have had an idempotency key.
    */
   #writeOwnOperation(): void {
     const vector = this.#vector;
@@ -344,7 +356,8 @@ export class PlainState {
 }
 
 /**
- * Appends to `scratch` the second half of a deduplication record: the timestamp and the dot of its write, in chain 0.
+ * Appends to `scratch` the second half of a deduplication record: the timestamp and the dot of its write. The dot's
+ * chain is always 0, because the fast path handles only lifetimes with a single chain.
  */
 function writePlace(stamp: Stamp, instance: number, boot: number, birth: number, n: number): void {
   scratch.uvarint(stamp);

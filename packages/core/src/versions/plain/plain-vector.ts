@@ -55,7 +55,10 @@ export class PlainVector {
     return this.#counters[place] as number;
   }
 
-  /** The vector's counter for the given instance and lifetime, or 0 if it has no such entry. */
+  /**
+   * How many writes this vector has seen from the given lifetime of the key on the node `instance`, or 0 if it has no
+   * entry for that lifetime.
+   */
   eventsOf(instance: number, { boot, birth }: Lifetime): number {
     for (let i = 0; i < this.size; i++) if (this.#isLifetime(i, instance, boot, birth)) return this.counterAt(i);
     return 0;
@@ -98,7 +101,10 @@ export class PlainVector {
     return other.eventsOf(this.instanceAt(place), lifetime) >= this.counterAt(place);
   }
 
-  /** The index of a lifetime, or the one at which it would be inserted. */
+  /**
+   * The index of the vector's entry for the given instance and lifetime or, if there is none, the index at which it
+   * would be inserted.
+   */
   placeOf(instance: number, { boot, birth }: Lifetime): number {
     let place = 0;
     while (place < this.size && this.#orderOf(place, instance, boot, birth) < 0) place++;
@@ -123,9 +129,9 @@ export class PlainVector {
     const countAt = into.length;
     let instances = 0;
     let previous = -1;
-    /** Where the current instance's number of lifetimes is written in `into`. */
+    /** The encoded vector groups its entries by instance. This is the offset in `into` of the current group's count. */
     let lifetimesAt = 0;
-    /** The number of lifetimes written so far for the current instance. */
+    /** The number of entries (lifetimes) that were encoded so far for the instance that is being written. */
     let lifetimes = 0;
     const total = this.size + (isKnown ? 0 : 1);
     into.u8(0);

@@ -40,7 +40,10 @@ export type ConflictReason = (typeof conflictReasons)[number];
 
 /** A group of concurrent versions whose writers had all seen the same earlier writes. Those writes are their *base*. */
 export interface Base {
-  /** The versions in this group, as indexes into {@link ConflictStory.versions}. */
+  /**
+   * The concurrent versions whose writers had all seen the same earlier writes, as indexes into
+   * {@link ConflictStory.versions}.
+   */
   readonly versions: readonly number[];
   /** The groups whose writers had seen strictly less than this group's, as indexes into {@link ConflictStory.bases}. */
   readonly after: readonly number[];
@@ -75,9 +78,9 @@ export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[
 }
 
 /**
- * The deletes among the versions that conflict with a concurrent update: the update's writer had read a write that the
- * delete removes, but had not seen the delete. So a write that creates the key anew conflicts with no delete, and
- * neither do later edits of it.
+ * Selects the deletes among concurrent versions that conflict with an update. A delete conflicts with an update if the
+ * update's writer had read a write that the delete removes, but had not seen the delete. So a write that creates the
+ * key anew, without having read the old value, conflicts with no delete, and neither do later edits of the new value.
  */
 export function racedAmong<Version extends Pick<Sibling, "dot" | "clock"> & { readonly deleted?: boolean }>(
   versions: readonly Version[],
@@ -136,8 +139,8 @@ function reasonOf(
 ): ConflictReason {
   if (versions.length < 2) return "none";
   if (versions.some(({ deleted }) => deleted)) return "delete";
-  // A writer sent a context, yet its version's clock shows no earlier write. So the vector was truncated, and no longer
-  // tells what the writer had seen.
+  // If a writer sent a context, but its version's clock shows no earlier write, then the clock was truncated. It no
+  // longer tells what the writer had seen, so the reason for the conflict is unknown.
   if (versions.some(({ origin }, at) => origin.context && pasts[at]?.isEmpty === true)) return "unknown";
   if (pasts.some((past) => past.isEmpty)) return "no-read";
   if (versions.some(({ origin }) => origin.fallback)) return "stand-in";

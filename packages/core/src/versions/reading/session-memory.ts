@@ -5,7 +5,10 @@
 import { sharedLimits } from "../../base/limits.js";
 import { VersionVector } from "../version-vector.js";
 
-/** The writes of a key that one response reflects, or that the session has seen so far. */
+/**
+ * A set of writes of one key, as a version vector: those that one response reflects, or all that a client's session has
+ * seen so far.
+ */
 export interface Knowledge {
   readonly vector: VersionVector;
   /**
@@ -16,12 +19,13 @@ export interface Knowledge {
 }
 
 /**
- * What a session does with a read's result, after comparing it with what it had seen of the key before:
+ * What a client's session does with a read's result, after comparing it with the writes of the key that it had seen
+ * before:
  *
- * - `shows-enough`: the result covers all of that, so return it.
- * - `knows-less`: the result lacks writes, so repeat the read with all primary replicas.
- * - `was-reaped`: all primary replicas have responded, so the missing versions were deleted and garbage collected.
- *   Return the result, and forget the key.
+ * - `shows-enough`: the result reflects all those writes, so return it.
+ * - `knows-less`: the result lacks some of them, so repeat the read with all primary replicas.
+ * - `was-reaped`: the result lacks some although all primary replicas have responded, so these versions were deleted
+ *   and garbage collected. Return the result, and forget the key.
  */
 export type ReadVerdict = "shows-enough" | "knows-less" | "was-reaped";
 
@@ -75,8 +79,9 @@ export class SessionMemory {
 }
 
 /**
- * Combines what the session had seen of a key with a new observation. `byFallbacks` is cleared once primary replicas
- * have confirmed all writes that were seen.
+ * Combines the writes of a key that the session had seen with those that a new response reflects. `byFallbacks` says
+ * that some of these writes may be only on fallbacks. It is cleared once a response from primary replicas covers all of
+ * them.
  */
 function joined(before: Knowledge, news: Knowledge): Knowledge {
   const isAll = news.vector.dominates(before.vector);
