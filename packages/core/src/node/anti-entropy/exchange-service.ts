@@ -1,7 +1,7 @@
 /**
  * The responding side of an anti-entropy exchange, in which another owner compares its Merkle trees with this node's. A
- * node takes part in only one exchange at a time. Otherwise two members could repair the same keys on a third one at
- * the same time, and each state would be sent twice.
+ * node takes part in only one exchange at a time. Otherwise two members could both find that this node lacks the same
+ * keys, and each would send it their states.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";

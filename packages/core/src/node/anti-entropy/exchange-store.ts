@@ -77,8 +77,8 @@ export class ExchangeStore {
   }
 
   /**
-   * Reads the states of the keys with these hashes, and stops when they fill one message. `complete` is false if it has
-   * stopped early for that reason.
+   * Reads this node's states of the keys with these hashes, for sending to the other side of an anti-entropy exchange.
+   * It stops when the states fill one message, and `complete` is then false.
    */
   *statesAt(hashes: readonly bigint[]): Task<{ readonly states: readonly NamedState[]; readonly complete: boolean }> {
     const { replica } = this.#options;

@@ -90,8 +90,8 @@ export class Exchange {
   *#compareSums(): Task<Ending | undefined> {
     const { environment, trees } = this.#parts;
     for (let tries = 0; !this.#partitions.isEmpty; tries++) {
-      // The first request has only a hash of the set of partitions. The set itself is sent only if the other side turns
-      // out to have a different one.
+      // Both sides must compare the same set of partitions, those that both own. The first request has only a hash of
+      // that set. The set itself is sent only if the other side turns out to have a different one.
       const set = tries === 0 ? undefined : this.#partitions.bytes;
       const sum = trees.forest.sum(this.#partitions, ROOT);
       const setHash = environment.primitives.hash64(this.#partitions.bytes);
@@ -149,8 +149,8 @@ export class Exchange {
     const mine = yield* store.keysUnder(prefix);
     const { from } = partitionsUnder(prefix, trees.forest.partitionBits);
     const differences = this.#partitions.has(from) ? differencesOf(...comparable(mine, theirs)) : [];
-    // The leaf's checksums differ, but its keys do not. Either a key was just being written, or this node's tree is
-    // wrong, so have the tree checked.
+    // The two nodes' checksums for this leaf of the Merkle tree differ, but the keys below it have the same digests.
+    // Either a key was just being written, or this node's tree is wrong, so have the tree checked against the store.
     if (differences.length === 0) trees.checkNode(from, prefix);
     found.push(...differences);
   }

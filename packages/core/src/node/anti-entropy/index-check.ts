@@ -20,7 +20,10 @@ export interface IndexCheckOptions {
   readonly environment: Environment;
   readonly storage: Storage;
   readonly replica: Replica;
-  /** Called when the Merkle tree of a partition may be wrong. */
+  /**
+   * Called when a record's digest differs from the one in the store's index. The partition's Merkle tree is built from
+   * that index, and so may be wrong too.
+   */
   readonly onMismatch: (partition: number) => void;
 }
 
@@ -55,7 +58,8 @@ export class IndexCheck {
     };
     yield* wait((done) => replica.scan(partition, hash, hash, take, done));
     const indexed = yield* this.#indexed(partition, hash, hash);
-    // If the record was removed in the meantime, this is no mismatch. If it is damaged, `decode` has reported it.
+    // `read` is undefined if the record was removed since the first comparison, or is damaged. Neither counts as a
+    // mismatch with the store's index, and `decode` has already reported any damage for repair.
     if (read === undefined || indexed.get(hash) === read) return;
     this.mismatches++;
     environment.log("error", "the index says something else than the record", { partition });

@@ -161,8 +161,8 @@ export class RecordRepair {
     if (!isDamaged(held)) return void this.healed++;
     const { others, alive } = this.#othersOf(key);
     const areAllUp = alive.length === others.length;
-    // If the record is readable again, an earlier attempt has already merged the states of the owners that are up. What
-    // it may still lack is on the owners that are down, so wait for them.
+    // The record is readable but still incomplete, so an earlier attempt at its repair has merged the states of the
+    // owners that are up. Any writes that it still lacks are on the owners that are down, so wait for those.
     if (recordOf(held) !== undefined && !areAllUp) return "another owner is down";
     const mayEnd = !isRegister(key.id) || (areAllUp && (yield* this.#outbid(key, others)));
 

@@ -41,8 +41,9 @@ export function* repairInBatches(
     const held = batch.filter(({ mine }) => mine !== NO_DIGEST);
     const { states } = yield* store.statesAt(held.map(({ hash }) => hash));
     const sent = hashesOf(states);
-    // Some of this node's states may be missing from `states`. If the message is full, they go into a later batch.
-    // Otherwise they could not be read here, so the other side's states are requested instead.
+    // `states` may lack some keys of this batch that this node has. If that is because the message is full, those keys
+    // go into a later batch. Otherwise their records could not be read here, so this node asks for the other side's
+    // states of them instead.
     const isFull = bytesOf(states) >= limits.repairBytesAtOnce;
     if (isFull) left.push(...held.filter(({ hash }) => !sent.has(hash)));
     const wanted = batch
@@ -58,8 +59,9 @@ export function* repairInBatches(
     for (const { changed } of outcomes) if (changed) onRepaired();
     if (outcomes.some(({ status }) => status !== "durable")) return "this store took not all that came";
     if (reply.kept < states.length) return "the other side's store took not all that was sent";
-    // If the reply had no room for all wanted states, a later batch asks for the rest. `theirs: 1n` is a placeholder,
-    // since it only matters that the other side has some state.
+    // If the reply had no room for all states that this node has asked for, the remaining keys are queued for a later
+    // batch. The other side's digest (`theirs`) is set to the placeholder 1n, since it only matters that it is not
+    // `NO_DIGEST`.
     const came = hashesOf(reply.states);
     const missing = reply.complete || came.size === 0 ? [] : wanted.filter((hash) => !came.has(hash));
     left.push(...missing.map((hash) => ({ hash, mine: NO_DIGEST, theirs: 1n })));

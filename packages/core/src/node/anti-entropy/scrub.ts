@@ -94,8 +94,8 @@ export class Scrub {
       const read = found.splice(0);
       const last = read.at(-1);
       if (last === undefined) continue;
-      // The check of the index runs as a separate task, because it may pause before it compares a record again, and the
-      // scrub should not wait for that.
+      // Comparing these records' digests with those in the store's index runs as a separate task. After a difference it
+      // pauses and compares again, and the scan of the records should not wait for that.
       this.#scope.start(this.#indexCheck.compare(partition, step.from, step.next ?? HASH_MAX, read));
       if (environment.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(last.hash);
       yield* this.#addMissingEntries(read);
@@ -103,8 +103,9 @@ export class Scrub {
   }
 
   /**
-   * Adds the entries that these keys lack in the sorted index. Checking an entry costs a disk seek, so normally only
-   * one sample key is checked. All keys are checked if the sample lacks an entry, or if a key in the previous step did.
+   * Checks that the sorted index has all entries that these keys' records should have, and adds the missing ones. Each
+   * check costs a disk seek, so normally only one of the keys is checked, as a sample. All are checked if the sample
+   * lacks an entry, or if a key did in the previous step of the scan.
    */
   *#addMissingEntries(keys: readonly KeyId[]): Task {
     const { environment, entryCheck } = this.#options;
@@ -115,10 +116,12 @@ export class Scrub {
   }
 
   /**
-   * Removes the entries of the sorted index that no longer match their record, as the last step of each scrub. It
-   * checks the entries from which conflicts and expired keys are counted, except those that the reaper will check soon.
-   * The reaper visits the others never, or only when the time for retries has passed, and a stale one would falsify the
-   * counts until then.
+   * Removes stale entries from the sorted index: those that no longer match their record. This is the last step of each
+   * scrub, the slow background scan of all records.
+   *
+   * It checks the entries from which conflicts and expired keys are counted, since a stale one falsifies those counts.
+   * It skips the entries that the reaper, which removes tombstones and expired values, will soon check anyway. The
+   * reaper would reach the remaining entries never, or only once their key's writes can no longer be retried.
    */
   *#removeStaleEntries(): Task {
     const { environment, storage, entryCheck } = this.#options;

@@ -15,8 +15,8 @@ export function sharedWith({ placements, trees }: SharedPartitionsOptions, peer:
   const shared = new PartitionSet(placements.ring.partitions);
   for (const partition of placements.owned) {
     if (!placements.of(partition).all.includes(peer)) continue;
-    // While this node still receives the partition, the transfer brings what it lacks. Anti-entropy would only repeat
-    // this key by key.
+    // Leave out a partition that this node is still copying from the other owners. That transfer brings all keys that
+    // it lacks, and anti-entropy would only repeat the work key by key.
     if (placements.isSyncing(partition)) continue;
     if (trees.forest.has(partition)) shared.add(partition);
     else trees.want(partition);

@@ -99,7 +99,8 @@ export class TreeKeeper implements TreesToKeep {
   changed(partition: number, hash: bigint, before: bigint, after: bigint): void {
     const { forest } = this.#options;
     const tree = forest.changed(partition, hash, before, after);
-    // The partition has so many keys now that a deeper tree would be better.
+    // If the partition has outgrown its Merkle tree (`isCrowded`), build a deeper tree. If only some leaves have too
+    // many keys, rebuild just those.
     if (tree?.isCrowded === true && !forest.isBuilding(partition)) this.check(partition);
     else if (tree?.hasFullLeaves === true) this.#deepen(partition);
   }
@@ -128,9 +129,9 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   /**
-   * Checks a tree node that looks wrong against the store's index. A small tree is rebuilt completely, as by
-   * {@link check}. In a large one only this node is, because concurrent writes make some node look wrong in every
-   * exchange.
+   * Rebuilds a part of a Merkle tree that looks wrong (`node`) from the store's index. A small tree is rebuilt
+   * completely, as by {@link check}. In a large tree only that part is rebuilt, because concurrent writes make some
+   * part look wrong in every anti-entropy exchange.
    */
   checkNode(partition: number, node: Prefix): void {
     if (this.#options.forest.keysOf(partition) <= SMALL_TREE_KEYS) return this.check(partition);
@@ -167,8 +168,8 @@ export class TreeKeeper implements TreesToKeep {
       const doubted = this.#doubted.get(partition);
       this.#doubted.delete(partition);
       const tree = forest.has(partition) ? forest.treeOf(partition) : undefined;
-      // A doubted tree node is skipped if the tree has since been replaced by one that is not deep enough to contain
-      // it.
+      // `doubted` is a node of the Merkle tree that looked wrong, and is to be rebuilt first. It is skipped if the tree
+      // has since been replaced by one that is not deep enough to contain it.
       const node = tree && (doubted && doubted.level <= tree.levelAt(doubted) ? doubted : tree.takeFullLeaf());
       if (node !== undefined) return { partition, node };
       this.#deepening.delete(partition);
@@ -206,8 +207,9 @@ export class TreeKeeper implements TreesToKeep {
   #finish({ partition, node }: Build, damaged: number): void {
     const { forest, log } = this.#options;
     const wasRight = forest.finish(partition);
-    // Build the whole tree again if it has turned out too small, since a partition's size is only known after its first
-    // scan, or if the rebuilt part had been wrong.
+    // Build the whole Merkle tree again in two cases. Either it has turned out too shallow for the partition's number
+    // of keys, which is only known after the first scan. Or only a part was rebuilt and the old part was wrong, so
+    // other parts may be wrong too.
     if (forest.isCrowded(partition) || (node !== undefined && !wasRight)) this.#due.add(partition);
     if (forest.hasFullLeaves(partition)) this.#deepening.add(partition);
     if (wasRight || damaged > 0 || node !== undefined) return;

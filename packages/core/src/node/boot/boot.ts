@@ -47,9 +47,9 @@ export interface BootOptions {
 }
 
 /**
- * Returns the starts that this node reports to other members: the current one, and earlier ones that they have not
- * confirmed. `drawn` is the random id of the current start, by which it differs from a start of a copy of the data
- * directory.
+ * Returns the starts of its process that this node reports to other members, so that they can tell whether its data
+ * directory is an old copy. These are the current start, and the earlier ones for which the members never ruled that
+ * out. `drawn` is the random id of the current start, by which it differs from a start of a copy of the directory.
  */
 export function startsToReport(record: BootRecord, drawn: number): readonly StartMark[] {
   return record.unproven.length > 0 ? record.unproven : [{ boot: record.boot, start: drawn }];
@@ -159,7 +159,10 @@ export class Boot {
     this.#options.catchUp.whenDone(limits.cloneCheckMs, () => this.#check.ask());
   }
 
-  /** Asks the members that have not confirmed this start yet whether they know of a later one. */
+  /**
+   * Asks the members that have not ruled it out yet whether they know of a later start of this node than the current
+   * one. A later start would mean that its data directory is an old copy.
+   */
   ask(): void {
     this.#check.ask();
   }
@@ -206,8 +209,9 @@ export class Boot {
     if (hasEnded() || this.#isContradicting || claimed < facts.gossip.self.boot) return;
     this.#isContradicting = true;
     this.#number = Math.max(this.#number, claimed + 1);
-    // The claim may be true, if this process was resumed from a snapshot that included its memory. The members that
-    // store this node's ticks then have the proof (ticks.ts), so ask them.
+    // The claim that this node has had a later start may be true: this process may have been resumed from a snapshot
+    // that included its memory. The members that store this node's ticks (the counter of its data changes, see
+    // ticks.ts) could then prove it, so ask them.
     this.#options.ticks.sendToAll();
     environment.log("warn", "another member gossiped in this one's name; contradicting it", { claimed });
     storage.apply(
@@ -254,8 +258,9 @@ export class Boot {
     if (confirmed) {
       this.#unproven = [];
       this.#writeRecord();
-      // A node with links to other sites keeps its large, random birth numbers. A link is how its writes could meet
-      // those of a copy of this cluster, so their actors need more random bits to differ.
+      // The ids of new actors contain a number (`birth`) that is counted up from a random value. That value may now
+      // become a small one, unless the node has links to other sites. Over a link its writes could meet those of a copy
+      // of this cluster, so it keeps the large value, whose extra random bits keep the two clusters' actors distinct.
       return actors.proven(links.isEmpty ? smallBirth(environment.rng.fork("small births").float()) : undefined);
     }
     if (memberTable.members().length <= 1) return;

@@ -27,11 +27,14 @@ export interface CloneCheckOptions {
   readonly others: () => readonly string[];
   readonly addressOf: (name: string) => string | undefined;
   /**
-   * Whether gossip has had time to bring this node the current members and addresses, which an old copy of the data
-   * directory may not know.
+   * Whether gossip has had time since this node's start to bring it the current members and their addresses. If its
+   * data directory is an old copy, the stored ones may be outdated, and it would not know whom to ask about that.
    */
   readonly isCaughtUp: () => boolean;
-  /** Asks a member whether it knows of a later start of this node. Returns undefined if no response arrives. */
+  /**
+   * Asks a member whether it knows of a later start of this node, which would mean that this node's data directory is
+   * an old copy. Returns undefined if no response arrives.
+   */
   readonly ask: (name: string) => Task<StartAnswer | undefined>;
   /**
    * Called when a member claims to know of a later start of this node, or of a different start with the same number.
@@ -83,7 +86,10 @@ export class CloneCheck {
     return this.#open;
   }
 
-  /** Whether this node is still waiting for a member that may be up to say whether it knows of a later start. */
+  /**
+   * Whether this node is still waiting for a reachable member to say if it knows of a later start of this node. A later
+   * start would mean that this node's data directory is an old copy.
+   */
   get isHearing(): boolean {
     return this.#isHearing;
   }
@@ -105,8 +111,8 @@ export class CloneCheck {
     if (!this.#isHearing) return run();
     const what = "the other members to respond to this start";
     const heard = this.#progress.until(what, () => !this.#isHearing);
-    // This task is not started in the scope, which is cancelled when the node stops. The caller's request must get a
-    // response in that case too.
+    // The wait does not run in this class's scope, whose tasks are cancelled when the node stops. `run` must be called
+    // in that case too, because a request is waiting for it and needs a response.
     runTask(first(heard, sleep(this.#options.clock, withinMs, what)), run);
   }
 
@@ -120,7 +126,8 @@ export class CloneCheck {
   ask(): void {
     const { scope, others } = this.#options;
     if (!this.#isNeeded || scope.isStopped) return;
-    // Count again, because members that did not respond may have been removed from the cluster since.
+    // Count the confirmations of this start again. Members that never responded may have been removed from the cluster
+    // since, so the confirmations so far may now be enough.
     if (!this.#isConfirmed) this.#countConfirmations();
     for (const name of others()) this.#askOnce(name);
   }
@@ -147,7 +154,8 @@ export class CloneCheck {
     );
     this.#open = this.#isHearing = false;
     this.#countConfirmations();
-    // If there is no other member, the start does not count as confirmed, so the next start asks about this one too.
+    // A node without other members reports its start as unconfirmed, since nobody could tell whether its data directory
+    // is an old copy. Its next start then asks the members about this start too.
     onOver(this.#isConfirmed && others().length > 0);
   }
 
@@ -167,19 +175,19 @@ export class CloneCheck {
   }
 
   /**
-   * Updates whether the start counts as confirmed. That needs a confirmation from at least half of the other members,
-   * and no claim of a later start. Until the timeout, all remaining members must also have responded or proved
-   * unreachable.
+   * Updates whether this start of the node is confirmed, that is, whether its data directory counts as current and not
+   * as an old copy. At least half of the other members must have said that they know of no later start, and none may
+   * claim one. Until the check's timeout, all remaining members must also have responded or proved unreachable.
    */
   #countConfirmations(): void {
     const { scope, addressOf, isCaughtUp } = this.#options;
-    // A response may just have made the node exit.
+    // The node may be exiting, because a member has just proved that its data directory is an old copy.
     if (scope.isStopped) return;
     const others = this.#options.others();
     const isHeard = (name: string): boolean =>
       this.#answered.has(name) || (this.#unreached.has(name) && this.#unreached.get(name) === addressOf(name));
-    // This is computed anew each time, because a member that could not be reached may have come up since, and must then
-    // be waited for again.
+    // Whether all members were heard is computed anew each time. A member that could not be reached may have come up
+    // since, and its response must then be waited for after all.
     const areAllHeard = !this.#open || (others.every(isHeard) && isCaughtUp());
     if (areAllHeard) this.#isHearing = false;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;

@@ -86,9 +86,10 @@ export class CopyGate {
     const { environment, boot, witness } = this.#options;
     if (hello.marks === undefined) return undefined;
     const finding = this.#findingAbout(hello);
-    // The other member knows a start of another copy of this node, and has expected this very member at this address,
-    // so it has not just reached a different cluster through a seed. If this node's start is not confirmed, its data
-    // directory is then the outdated copy.
+    // `knows-copy` means that the connecting member knows a start of this node that ran on another copy of its data
+    // directory. That member has also asked for this node by name (`sought`), so it has not just reached a foreign
+    // cluster through a seed. Unless the cluster has confirmed this node's start, this directory is therefore the
+    // outdated copy, and the node exits.
     if (finding === "knows-copy" && hello.sought === environment.self && !boot.isConfirmed)
       boot.disown(refusals.copied(environment.self));
     if (finding === "second-process") this.#checkFirst(hello);
@@ -97,8 +98,10 @@ export class CopyGate {
   }
 
   /**
-   * Decides about an incoming connection. Returns a reason for refusing it if another process of the same member is
-   * still connected, and the handshake has no records of starts. (A handshake with them learns that from `answerTo`.)
+   * Decides about an incoming connection from a member. Returns a reason for refusing it if another process of the same
+   * member is still connected. The exception is a handshake that contains signed records of starts (`marks`): its
+   * sender is told of the other process in the response instead (`answerTo`).
+   *
    * Call this after all other checks, because an accepted connection is counted as open until it closes.
    */
   admit(hello: Hello, remote: Remote | undefined): string | undefined {
@@ -116,8 +119,9 @@ export class CopyGate {
    * exits.
    */
   doubt(answer: Hello, remote: Remote | undefined): string | undefined {
-    // The response comes from a process with this node's own instance id. It has only sent its authentication challenge
-    // so far, and will refuse the connection once this node has met it.
+    // The response comes from a process with this node's own instance id, so there is nothing to judge yet. That
+    // process has only sent its authentication challenge, and will itself refuse the connection once this node has
+    // responded to the challenge.
     if (answer.instance === this.#options.environment.identity.instance) return undefined;
     const address = remote?.address ?? "";
     const reason = this.#judge(answer, address);
@@ -127,8 +131,9 @@ export class CopyGate {
   }
 
   /**
-   * Called when the process at `address` has proved that it runs on a copy of this node's data directory. Of the two,
-   * only the one that has just started exits. If it met the other merely as a seed, its directory stays usable.
+   * Called when the process at `address` has proved that it runs on a copy of this node's data directory. Of the two
+   * processes, only the one that has just started exits. If that is this node, its directory is also marked as refused
+   * for later starts, unless `address` is merely one of its seeds and not its own former address.
    */
   metTwin(address: Address, reason: string): void {
     const { environment, membership, boot, onRefused } = this.#options;
@@ -149,8 +154,8 @@ export class CopyGate {
     const isExpected = membership.memberTable.addressOfInstance(answer.instance)?.address === address;
     const isReplaced = starts.some((mark) => proof.isOfCopy(mark));
     if (isReplaced && finding !== "knows-copy" && (isExpected || !boot.isConfirmed)) {
-      // The other member belongs to this node's own cluster, which has continued with another copy of this node's data
-      // directory. So this copy is outdated.
+      // The other member knows a start of this node that ran on another copy of its data directory, and is itself no
+      // copy. So this node's own cluster has continued with that other directory, and this one is outdated.
       boot.disown(refusals.copied(self));
       return refusals.copied(self);
     }
@@ -160,9 +165,9 @@ export class CopyGate {
       else this.#warn(reason);
       return reason;
     }
-    // Check whether either side is a second process of a member whose first process is still connected. That is not
-    // assumed of a process that responds at its member's known address, because it must have replaced the one that was
-    // there.
+    // Check whether two processes run as the same member: the other side may be connected to another process of this
+    // node, or this node to another process of the other side. The latter is not assumed if the response came from that
+    // member's known address, because the responding process must have replaced the one that was there.
     const second =
       finding === "second-process" ? self : !isExpected && this.#isSecond(answer) ? answer.name : undefined;
     if (second === undefined)
@@ -199,9 +204,9 @@ export class CopyGate {
   }
 
   /**
-   * Contacts the address at which an earlier process of this node may still be running, after a member has reported
-   * one. Only that process can prove that this one runs on a copy. It may have been paused when this node first
-   * contacted it at the start.
+   * Called when a member has reported that it is still connected to another process of this node. Contacts the address
+   * at which that process may be running, because only it can prove that this process runs on a copy of its data
+   * directory. This node has tried that at its start, but the other process may have been paused then.
    */
   #lookForFirst(): void {
     const { membership } = this.#options;
@@ -220,9 +225,10 @@ export class CopyGate {
   }
 
   /**
-   * Whether this node is the one that has just started, when it meets a copy at `address`. That is so while its start
-   * is not confirmed. It is also so at its first contact with a seed or its former address, because other members may
-   * confirm the start before a slow seed has responded.
+   * Called when this node meets a copy of itself or of its cluster at `address`. Returns whether this node is the
+   * newcomer, the side that has just started and must exit. It is while the other members have not confirmed its start.
+   * It also is at its first contact with a seed or its former address, because other members may confirm the start
+   * before a slow seed has responded.
    */
   #isNewcomerAt(address: Address): boolean {
     return !this.#options.boot.isConfirmed || (this.#isGreetedAtStart(address) && !this.#tried.has(address));

@@ -36,8 +36,8 @@ export class SharedFlush {
     const sinceMs = this.clock.monotonicMs();
     const attempt = (): Task<StorageError | undefined> => wait((done) => this.storage.applyBeside(record, done));
     let error = yield* attempt();
-    // A full disk may have refused the batch only because of the data that this record had joined, so try the record by
-    // itself.
+    // The first attempt may have added this record to another caller's batch, and a full disk may have refused that
+    // batch only because of the other caller's data. So try the record once more, by itself.
     if (error === "full") error = yield* attempt();
     this.#lastWriteMs = this.clock.monotonicMs() - sinceMs;
     return error;

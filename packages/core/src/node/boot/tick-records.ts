@@ -29,8 +29,9 @@ export function encodeOwnTicks(primitives: Primitives, ticks: readonly Tick[]): 
 }
 
 /**
- * Decodes this node's last tick for each of its latest starts. Returns none if the record is missing or damaged. The
- * ticks that other members have kept of those starts then cannot show that the data directory is an old copy.
+ * Decodes this node's last tick (the counter of its data changes) for each of its latest starts. Returns an empty list
+ * if the record is missing or damaged. The ticks that other members have kept of those starts then have nothing to be
+ * compared with, and cannot show that the data directory is an old copy.
  */
 export function decodeOwnTicks(primitives: Primitives, outcome: ReadOutcome): Tick[] {
   const bytes = outcome.kind === "found" ? unseal(primitives, ownTicksMetaName, outcome.value) : undefined;
@@ -47,7 +48,10 @@ export function encodeWitnessed(primitives: Primitives, instance: number, marks:
   return { name, value: seal(primitives, name, writer.take()) };
 }
 
-/** Returns the writes that remove all signed ticks that this node keeps for other members. */
+/**
+ * Returns the writes that remove all ticks that this node stores for other members. A tick is a signed counter of a
+ * member's data changes, by which that member can recognize an earlier snapshot of its disk.
+ */
 export function* witnessedRemovals(storage: Storage): Task<MetaWrite[]> {
   const removals: MetaWrite[] = [];
   const visit = (name: string): void => void removals.push({ name, value: undefined });

@@ -29,12 +29,12 @@ export interface TicksOptions {
   readonly proof: StartProof;
   /** The number of the node's current start. */
   readonly boot: number;
-  /** The last tick of each earlier start of the node, as found on disk at this start. */
+  /** The last tick (the counter of data changes) of each earlier start of the node, as found on disk at this start. */
   readonly earlier: readonly Tick[];
   readonly isInQuestion: () => boolean;
   /**
-   * Whether the node's start with this number is accepted as valid: other members have confirmed it, or the operator
-   * has declared it with `reinstate`.
+   * Whether the node's start with this number is known not to have run on an old copy of its data directory. Either
+   * other members have confirmed that, or the operator has declared the directory valid with `kvorum reinstate`.
    */
   readonly isAccepted: (boot: number) => boolean;
   /** Called when the member `witness` has proved that this node's disk was replaced by an earlier snapshot. */
@@ -49,20 +49,23 @@ export interface TicksOptions {
 export class Ticks {
   readonly #options: TicksOptions;
   /**
-   * `#counted` is the last tick that was passed to the store. `#flushed` is the last one that is safely on disk, and so
-   * may be sent to other members.
+   * The current value of the *tick*, the counter that this node raises after its data has changed. `#counted` is the
+   * last value that was passed to the store. `#flushed` is the last one that is safely on disk, and so may be sent to
+   * other members.
    */
   #counted = 0;
   #flushed = 0;
   /**
-   * The value that `storage.changes` had at the last tick. A new tick is due when the two differ. It begins as -1, so
-   * that one is due at once: the previous process may have ended between a change and its tick.
+   * The store's number of data changes (`storage.changes`) when this node last raised its tick, the counter that tells
+   * other members how far its data has advanced. A new tick is due when the store's number differs from this one. It
+   * begins as -1, so that a tick is due at once: the previous process may have ended between a change and its tick.
    */
   #covered = -1;
   #isRefused = false;
   /**
-   * The last tick of each earlier start of this node, for comparison with the ticks that other members have kept.
-   * Starts whose lost writes are already being made up for are dropped.
+   * The last tick (the counter of data changes) of each earlier start of this node. If another member has kept a higher
+   * tick for one of them, this disk has lost writes. Those starts are dropped from the list once the node has begun to
+   * fetch the lost writes from the other owners.
    */
   #earlier: readonly Tick[];
   /** For each member that keeps this node's ticks, by instance id, the last tick that it has confirmed as stored. */
@@ -79,8 +82,9 @@ export class Ticks {
     const { clock, settings } = environment;
     for (;;) {
       while (isInQuestion() || this.#witnesses().length === 0) yield* this.#progress.wait(IDLE);
-      // If no tick is due, the next change wakes this task just before its batch is applied, so the tick is written as
-      // part of that batch.
+      // Wait for the right moment to store the next tick. `storage.changed` wakes this task just before a batch of data
+      // is applied, so the tick is written in that batch and needs no fsync of its own. If a tick is already due, the
+      // wait for such a batch has a timeout.
       if (this.#isDue) yield* flush.next();
       else yield* storage.changed.wait(IDLE);
       this.#isRefused = !(yield* this.#count());
@@ -109,11 +113,13 @@ export class Ticks {
   }
 
   /**
-   * Compares the signed ticks that the member `witness` has kept for this node with the ticks on this node's disk.
-   * Returns false if they prove that the disk has gone back to an earlier snapshot, so that the node must exit.
+   * Checks whether this node's disk has gone back to an earlier snapshot. That is so if the member `witness` has kept a
+   * signed tick of this node (the counter of its data changes) that is ahead of the ticks on the disk. Returns false in
+   * that case, and the node must exit.
    *
-   * If the cluster has accepted a later start of this node since, the disk may hold the only copies of newer writes.
-   * The node then keeps running, and merges its partitions from the other owners (I1533).
+   * The exception is a disk on which the cluster has accepted a later start since, because it may hold the only copies
+   * of newer writes. The node then keeps running, and fetches the lost writes from the other owners of its partitions
+   * (I1533).
    */
   agreeWith(witness: string, marks: readonly TickMark[] = []): boolean {
     const { environment, proof, isAccepted, onWentBack, onLackingWrites } = this.#options;
@@ -126,8 +132,9 @@ export class Ticks {
       return false;
     }
     onLackingWrites(witness);
-    // One merge of all partitions makes up for all starts before the accepted one, so forget their ticks. The next
-    // tick, which is made due here, removes them from the disk too.
+    // The node now fetches all its partitions from the other owners, which restores the lost writes of every start
+    // before the accepted one. So forget the ticks of those starts, or the same loss would be found again. Setting
+    // `#covered` makes a new tick due, whose write removes them from the disk too.
     this.#earlier = this.#earlier.filter(({ boot }) => boot >= accepted);
     this.#covered = -1;
     return true;
@@ -191,8 +198,9 @@ export class Ticks {
   }
 
   /**
-   * Returns the *witnesses*, the few members that keep this node's ticks. They are those that follow this node in the
-   * list of members, with preference for those that seem alive.
+   * Returns this node's *witnesses*: the few members to which it sends its ticks (the counter of its data changes), so
+   * that they can recognize an earlier snapshot of its disk. They are those that follow this node in the list of
+   * members, with preference for those that seem alive.
    */
   #witnesses(): string[] {
     const { environment, membership, releases } = this.#options;

@@ -39,8 +39,9 @@ export class Witness {
   }
 
   /**
-   * Returns the response to a member's question about its start, or to its tick. It includes the signed ticks that this
-   * node keeps for that member. Members of release 0.4 send no ticks, so they get none.
+   * Returns the response to a member that has asked whether its data directory is an old copy, or has sent a new tick
+   * (the signed counter of its data changes). The response includes the ticks that this node keeps for that member,
+   * which compares them with those on its disk. Members of release 0.4 send no ticks, so they get none.
    */
   said(instance: number, answer: StartAnswer): StartSaid {
     const ticks = this.#options.marks.get(instance);
@@ -59,8 +60,9 @@ export class Witness {
   }
 
   /**
-   * Writes the signed ticks that this node keeps for a member to disk. On a full disk they stay only in memory: they
-   * must neither use up the disk's reserve, nor delay the removals that free space.
+   * Writes to disk the ticks that this node keeps for a member: signed counters of that member's data changes. On a
+   * full disk they stay only in memory. They must neither use up the space that is reserved for deletes, nor delay the
+   * removals that free space.
    */
   *#store(instance: number): Task {
     const { environment, storage, flush, marks } = this.#options;

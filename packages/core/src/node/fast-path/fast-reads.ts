@@ -53,8 +53,8 @@ export interface FastReadsOptions {
 }
 
 /**
- * The most keys that can wait for a second check after their replicas were found to differ. Further keys are left to
- * anti-entropy.
+ * If a read finds that a key's replicas differ, the key is read again after a pause, and repaired. At most this many
+ * keys wait for that. Further keys are left to anti-entropy.
  */
 const DIFFERING_MAX = 4_096;
 /**
@@ -100,8 +100,9 @@ export class FastReads<O extends Order> {
   }
 
   /**
-   * Starts the read on the fast path. Returns false if it must take the general path instead. `needed` is the number of
-   * owners that must have the same state.
+   * Starts a read on the fast path, which compares this node's digest of the key with those of other owners. Returns
+   * false if the read must take the general path instead. `needed` is the read quorum: the number of owners that must
+   * have the same state.
    */
   start(order: O, needed: number, done: AgreedDone): boolean {
     const { request } = order;
@@ -135,9 +136,9 @@ export class FastReads<O extends Order> {
     const { calls } = this;
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
-    // A busy node prefers the owner that last asked it for digests: that process is awake, and is sending messages to
-    // this node anyway. While some replicas are known to differ, no owner is preferred, so that all get compared and
-    // repaired.
+    // A node with many reads prefers the owner that last asked it for digests: that process is awake, and is sending
+    // messages to this node anyway. There is no such preference while keys are waiting for a repair (`#differing`), so
+    // that the copies of all owners get compared.
     const partner = isBusy && this.#differing.size === 0 ? this.options.sharedService.lastReader : undefined;
     for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;
@@ -151,7 +152,7 @@ export class FastReads<O extends Order> {
   differs({ id, hash, partition }: KeyId): void {
     if (this.#differing.size >= DIFFERING_MAX || this.#differing.has(hash)) return;
     const { clock, deadlines } = this.options;
-    // The id must be copied, because it is a slice of a receive buffer.
+    // The key is kept for a later check, so its id must be copied: it is a slice of a network buffer that is reused.
     const key = { id: id.slice(), hash, partition };
     this.#differing.add(hash);
     deadlines.at(clock.monotonicMs() + limits.exchangePauseMs, () => {
@@ -166,7 +167,10 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly epoch: number;
   readonly phase: KeyAsked["phase"];
   readonly calls: SharedCall<DigestSaid>[] = [];
-  /** The number of owners, including this node, whose state is known to be contained in this node's state. */
+  /**
+   * The number of owners that count toward the read's quorum so far: this node, and each other owner that is known to
+   * have no write of the key that this node lacks.
+   */
   #agreeing = 1;
   /** The digest of this node's state when the read began. */
   readonly #first: bigint | undefined;
@@ -240,9 +244,9 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   }
 
   /**
-   * Whether this node's state includes everything in the other owner's state, judged by that owner's digest. A state
-   * only gains writes over time, so that is the case if the digest equals this node's current one, or the one that this
-   * node had when the read began.
+   * Whether this node's state of the key includes all writes that another owner has, judged by the digest in that
+   * owner's response. A state only gains writes over time. So this is true if that digest equals this node's current
+   * digest, or the one that this node had when the read began.
    */
   #isContained({ status, digest }: DigestSaid): boolean {
     const theirs = status === "state" ? digest : undefined;
@@ -297,8 +301,9 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   #end(): void {
     const { request } = this.order;
     this.#isOver = true;
-    // A GET records its calls only if its trace will be used. A read that is part of a write always records them,
-    // because it is not known yet whether the write will be slow enough to be logged.
+    // Add this read's calls to other owners to the request's trace. A GET does so only if its trace will be used. A
+    // read that is part of a write always does, because it is not known yet whether the write will be slow enough to be
+    // logged.
     if (request.operation !== "get" || request.isTold(request.answeredAtMs)) this.#tell();
     if (this.#isSplit) this.reads.differs(request.key);
     request.leave();

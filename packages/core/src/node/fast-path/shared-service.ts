@@ -1,7 +1,8 @@
 /**
- * Handles the messages in which a coordinator combines the calls of several requests (wire/shared/shared-messages.ts).
- * A request for a digest gets "unknown" unless the record is in memory. States are merged in the same way as that of a
- * single `store` message.
+ * The replica's side of the fast path. Handles the messages in which a coordinator combines the calls of several
+ * requests (wire/shared/shared-messages.ts). A read's request for a key's digest gets the response "unknown" unless the
+ * record is in memory. The new states that writes send are merged in the same way as if each had come in a `store`
+ * message of its own.
  */
 import { digestIn } from "../../replication/record.js";
 import type { Message } from "../../wire/messages.js";

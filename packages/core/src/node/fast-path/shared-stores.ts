@@ -27,7 +27,10 @@ export interface StoreListener {
 
 const NOTHING = new Uint8Array();
 
-/** One write's part of the message to one owner. */
+/**
+ * The new state of one write on its way to one other owner, and that owner's response. It travels in a message that it
+ * shares with the other writes from the same turn of the event loop.
+ */
 export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
   readonly asked = "store";
   readonly member: string;

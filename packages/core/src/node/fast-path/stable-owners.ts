@@ -12,7 +12,10 @@ import type { SlowMembers } from "../membership/slow-members.js";
 import { OtherOwner } from "../rpc/shared-calls.js";
 
 interface Known {
-  /** Undefined if the owners are changing, or if this node is not one of them. */
+  /**
+   * The other owners in this placement. Undefined if the owners are changing, or if this node is not one of them, since
+   * requests cannot take the fast path then.
+   */
   readonly others: readonly OtherOwner[] | undefined;
 }
 
@@ -46,7 +49,8 @@ export class StableOwners {
    */
   othersOf({ key, placement }: Pick<Request, "key" | "placement">, nowMs: number): readonly OtherOwner[] | undefined {
     const { partition } = key;
-    // The request may have waited since it was created, and the owners may have changed.
+    // `placement` has the owners from when the request was created. The request may have waited since, so check that
+    // they are still the partition's owners.
     if (!this.#isOpen || this.#options.placements.of(partition) !== placement) return undefined;
     let known = this.#known.get(placement);
     if (known === undefined) {

@@ -38,7 +38,8 @@ export function* handOver(
   if (!placements.isOwner(key.partition) && !(yield* journalCopies.send(to, key.partition))) return "full";
   const message: Message = { kind: "store", id: key.id, body, complete: false, epoch, phase };
   const reply = yield* ask(peers, to, message, limits.handoffTimeoutMs);
-  // If the partition has begun to change owners in the meantime, the new owners may not get this state.
+  // If the partition has begun to change owners during the call, `to` may have received the state too late to pass it
+  // on to the new owners. So the delivery does not count.
   if (placements.of(key.partition).epoch !== epoch) return "failed";
   // An owner responds with `kind-fixed` after storing a *stray*: a key that was written as a plain one by a member that
   // did not yet know that the bucket is consistent or ordered (plans/stray-fence.ts). The state has arrived, so this

@@ -48,7 +48,10 @@ export interface HandoffOptions extends HandOverParts {
 }
 
 export class Handoff {
-  /** Set when this node leaves the cluster: every hint goes to any owner immediately. */
+  /**
+   * Set while this node is leaving the cluster. A hint then does not wait for the member that it is meant for, but may
+   * be delivered to any owner of its key.
+   */
   isUrgent = false;
   readonly #options: HandoffOptions;
   /** The instance ids of the members for which a *pass* is running: an attempt to deliver all hints for one member. */
@@ -127,9 +130,10 @@ export class Handoff {
   /**
    * Makes one attempt to deliver all hints for a member.
    *
-   * A member with a full disk could cause a deadlock: it cannot accept the hints until its expired values are removed,
-   * and pending hints block that removal in their partition. So in that case the hints of the blocked (`awaited`)
-   * partitions are delivered to other owners, and anti-entropy brings the writes to the full member later (I946).
+   * A member with a full disk could cause a deadlock. It cannot accept the hints until its expired values are removed,
+   * and expired values are not removed from a partition for which any node has undelivered hints. So the hints of
+   * partitions whose removal is blocked in this way (`awaited`) are delivered to other owners instead. Anti-entropy
+   * brings those writes to the full member later (I946).
    */
   *#pass({ instance }: HintTarget): Task {
     const { environment, hints } = this.#options;
@@ -177,8 +181,9 @@ export class Handoff {
   }
 
   /**
-   * Delivers one hint to the member `to`, and removes it. Returns `kept` unless the receiver or this node's disk has
-   * failed. Any other result stops the delivery of the member's further hints.
+   * Sends the state of a hinted key to the member `to`, and then removes the hint. Returns `kept` unless the receiver
+   * or this node's disk has failed. After any other result, the caller stops its attempt to deliver the remaining
+   * hints.
    */
   *#deliver(hint: QueuedHint, to: string): Task<HandedOver> {
     const { environment, placements, replica, budget, hints } = this.#options;
@@ -187,7 +192,8 @@ export class Handoff {
     if (!hints.queue.isCurrent(hint)) return "kept";
     const record = recordOf(yield* wait<Held>((done) => replica.read(key, done)));
     if (record === undefined) return yield* this.#removeHint(key, hint, (held) => this.#withoutState(key, hint, held));
-    // If this node is the destination, it is an owner, and its own copy is the one that the hint needs.
+    // This node is chosen as the destination only if it is itself an owner of the key. It already has the state on its
+    // disk, so nothing needs to be sent.
     const outcome = to === environment.self ? "kept" : yield* handOver(this.#options, to, key, record.body);
     if (outcome !== "kept") {
       yield* noteFailure(`${to} has not confirmed that it stored a hinted write`);
@@ -216,8 +222,9 @@ export class Handoff {
     const name = membership.memberTable.nameOf(target.instance);
     if (name !== undefined && all.includes(name) && !isOld) return membership.seemsAlive(name) ? name : undefined;
     const alive = reads.filter((owner) => (owner === environment.self ? !this.isUrgent : membership.seemsAlive(owner)));
-    // Any owner may take the hint now. The first choice is the member that it was meant for, if that is up after all,
-    // or the new instance that has replaced it under the same name, which lacks the most data.
+    // The hint is old, or the member that it was meant for is no longer an owner, so any owner may take it. The first
+    // choice is still an owner with that member's name: the member itself, if it is up after all, or a new instance
+    // that has replaced it, and so lacks the most data.
     const preferred = alive.find((owner) => owner === (name ?? target.name));
     return preferred ?? (hints.mayBeCounted(hint) ? undefined : alive[0]);
   }
@@ -246,9 +253,11 @@ export class Handoff {
   }
 
   /**
-   * Removes a hint from the disk, in one batch with the change that `decide` returns for the key's record. `decide`
-   * must either drop the hint from the queue in memory, or return undefined to keep the hint. A hint that a later write
-   * has renewed is kept too. Returns `failed` if the disk refuses the batch.
+   * Removes a hint from the disk. `decide` is called with the hinted key's record, and returns the change to that
+   * record, which is written in the same batch. It must also drop the hint from the queue in memory, unless it returns
+   * undefined, which keeps the hint.
+   *
+   * The hint is kept too if a later write of the key has renewed it. Returns `failed` if the disk refuses the batch.
    */
   *#removeHint(
     key: KeyId,
@@ -264,9 +273,9 @@ export class Handoff {
         if (decided === undefined) done(true);
         return decided && { ...decided, meta: [{ name: hint.name, value: undefined }] };
       };
-      // The queue is updated in this callback and not in the task, because the write goes on even if the task is
-      // cancelled. Until the write has ended, the hint counts as a state in flight, which keeps tombstones from being
-      // removed (I50).
+      // The queue of hints learns the result in this callback and not in the task, because the write goes on even if
+      // the task is cancelled. Until the write has ended, the hint still counts as an undelivered state, which keeps
+      // the partition's tombstones from being removed (I50).
       replica.modify(key, change, (status) => {
         if (status === "durable") {
           onRemoved?.();
@@ -293,9 +302,10 @@ export class Handoff {
   }
 
   /**
-   * Decides about a hint whose record is missing or damaged. If the record is damaged and this node is an owner, the
-   * hint is kept: the other owners will repair the record, and it is delivered then. Otherwise the hint is dropped, and
-   * a fallback's damaged copy counts as lost.
+   * Decides what happens to a hint that cannot be delivered because this node's record of its key is missing or
+   * damaged. If the record is damaged and this node is an owner, the hint is kept: the record will be repaired from the
+   * other owners, and is delivered then. Otherwise the hint is dropped. A damaged record on a fallback is then logged
+   * as a lost state.
    */
   #withoutState(key: KeyId, hint: QueuedHint, held: Held): Decided {
     const { environment, placements, hints } = this.#options;

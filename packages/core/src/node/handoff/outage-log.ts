@@ -18,7 +18,7 @@ const ROUNDS_TO_BE_HEARD = 30;
 interface Outage {
   /** When the last message from the member arrived, on the monotonic clock. */
   readonly startedAtMs: number;
-  /** The member's status as it was last logged. */
+  /** The status of the unreachable member, as this node has last written it to the log. */
   status: "suspect" | "down";
   /** Whether the last log entry gave the reason why connections to the member fail. */
   isExplained: boolean;
@@ -60,7 +60,10 @@ export class OutageLog {
     }
   }
 
-  /** Called when an owner has the state of a hint that was kept for `target`. */
+  /**
+   * Counts a delivered hint for the log entry that ends the outage of the member `target`. Called when that member, or
+   * another owner in its place, has stored the hinted state.
+   */
   handedOver(target: string, bytes: number): void {
     const outage = this.#outages.get(target);
     if (outage === undefined) return;
@@ -93,7 +96,7 @@ export class OutageLog {
     if (isKnown && known.status === status && (known.isExplained || !isExplained)) return;
     const { heardMsAgo, why } = membership.health(name);
     const nowMs = environment.clock.monotonicMs();
-    // Right after this node's own start, no member has been heard yet.
+    // Right after this node's own start, it has not heard from any member yet, and that is no outage worth logging.
     const isEarly = nowMs - this.#beganAtMs < ROUNDS_TO_BE_HEARD * environment.settings.gossipIntervalMs;
     if (heardMsAgo === null && isEarly) return;
     const startedAtMs = nowMs - (heardMsAgo ?? nowMs - this.#beganAtMs);
@@ -121,8 +124,9 @@ export class OutageLog {
       const owed = { hintsHere: pending + outage.handedOver, hintsElsewhere: elsewhere };
       return environment.log("info", "member back", { member: name, awayMs, ...owed });
     }
-    // The other members report only their total number of hints, which stays above zero while any further member is
-    // down. In that case only this node's own hints are waited for.
+    // The outage ends when all hints for the member that is back have been delivered. But the other members report only
+    // their total number of hints, which stays above zero while any further member is down. In that case only this
+    // node's own hints are waited for.
     const isOtherAway = [...this.#outages.values()].some(({ backAtMs }) => backAtMs === undefined);
     if (pending > 0 || (elsewhere > 0 && !isOtherAway)) return;
     this.#outages.delete(name);

@@ -10,8 +10,9 @@ import type { Membership } from "./membership.js";
 import type { Pauses } from "./clock/pauses.js";
 
 /**
- * A gossip response whose entries take at most this many bytes was not truncated. Entries may use at least half of a
- * message, and this size still leaves room there for the longest possible entry.
+ * A gossip response whose entries take at most this many bytes was not truncated for lack of room. A message has at
+ * least half of its maximum size for entries. At this size the longest possible entry would still have fitted into that
+ * half, so the sender had no further one.
  */
 const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;
 /**

@@ -24,8 +24,8 @@ export class LinkFacts {
   readonly #links = new Map<string, SiteLink>();
   readonly #byBucket = new Map<string, readonly SiteLink[]>();
   /**
-   * A cache for `narrowCallOf`, by bucket, because every write needs that result. It is cleared whenever a link
-   * changes.
+   * A cache for `narrowCallOf`, which every write calls. For each bucket, it has a link that this site opens to another
+   * site and that is read-only or limited to a key prefix. It is cleared whenever a link changes.
    */
   #narrowCalls: ReadonlyMap<string, SiteLink> | undefined;
   /**

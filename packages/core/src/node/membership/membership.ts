@@ -135,8 +135,8 @@ export class Membership {
     const former = this.memberTable.addressOfInstance(identity.instance)?.address;
     this.#started = true;
     this.#addresses = addresses;
-    // The new address is gossiped, but not stored yet. The disk keeps the address that the other members know, until
-    // one of them has been in contact.
+    // This node's current address is gossiped, but not stored yet. Until another member has been in contact, the disk
+    // keeps the previous address, which is the one that the other members know.
     store.say(facts.addressKey, this.#ownAddressFact());
     if (environment.access.memberKey !== undefined && store.gossip.get(identity.instance, facts.proofKey) === undefined)
       store.publish(facts.proofKey, facts.YES, () => {});
@@ -148,8 +148,9 @@ export class Membership {
     this.#countClocks();
     clock.start();
     this.#ringStatus.report();
-    // Gossip reports only changes, so the digests of assignments that the others had reported before this start are
-    // compared with this node's now. This node may have lost assignments through a damaged record.
+    // Compare this node's assignments with the digests that the other members had reported before this start, because
+    // it may have lost assignments through a damaged record. Gossip would not trigger that comparison, since it reports
+    // only changes.
     for (const { instance } of this.memberTable.members())
       if (instance !== identity.instance) this.#heardRing(instance);
     // A node's very first address is stored at once, without waiting for contact with another member. If the members
@@ -240,9 +241,9 @@ export class Membership {
   }
 
   /**
-   * For how much longer the age of deduplication records cannot be trusted, because a member whose clock is far behind
-   * may have written them. While this is above 0, nothing that a retry needs is discarded because of its age (I348,
-   * I373).
+   * For how many more milliseconds deduplication records may look older than they are, because a member whose clock is
+   * far behind may have written their timestamps. While this is above 0, nothing that a retry needs is discarded
+   * because of its age (I348, I373).
    */
   get ageDoubtMs(): number {
     return this.#options.clock.ageDoubtMs;
@@ -299,8 +300,8 @@ export class Membership {
 
   /**
    * Tells a starting member whether its data directory is an old copy, which is the case if this node knows a later
-   * start of the same instance. If so, the member is first sent the signed records of those starts, so that it can
-   * verify the claim.
+   * start of the same instance. If so, this node first sends it the records of the starts that it knows. They are
+   * signed with that directory's secret key, so the member can verify the claim.
    */
   judgeStart(question: AskStart, link: Link): StartAnswer {
     const answer = this.memberTable.boots.judge(question.instance, question.starts);
@@ -424,8 +425,8 @@ export class Membership {
     if (this.#started) this.#countClocks();
     this.#ringStatus.report();
     this.spread();
-    // Before `start` is called, the node cannot use a ring yet, so it is not notified. It takes the current ring when
-    // it starts.
+    // Before `start` is called, the node's other parts cannot use a ring yet, so they are not notified of the change.
+    // They read the current ring when they start.
     if (this.#started) this.#options.onRing(ring);
   }
 

@@ -32,7 +32,10 @@ interface OwnPlacingOptions {
   readonly boot: { readonly isInQuestion: boolean };
 }
 
-/** Records the zone and the weight that the operator has asked to change, and warns of settings that have no effect. */
+/**
+ * Writes a membership event that changes this member's zone or weight, if the operator has explicitly asked for that
+ * change. Otherwise a `--zone` or `--weight` that differs from the recorded value has no effect, and causes a warning.
+ */
 export function* settleOwnPlacing({ environment, membership, boot }: OwnPlacingOptions): Task {
   const { self: name, identity, settings, clock, log } = environment;
   const { memberTable } = membership;

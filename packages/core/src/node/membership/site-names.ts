@@ -33,8 +33,9 @@ const THIS_SITE = "this site";
 
 export class SiteNames {
   /**
-   * The known site names, by the fact's key without `PREFIX`. `change` is the value that `#changes` had when the fact
-   * was learned.
+   * Which site each known node instance belongs to, by instance id, and what each linked site calls this site, by
+   * `own/` and the link's id. `change` is the value of the counter `#changes` when the entry was learned, so that only
+   * newer entries need to be passed on to other sites.
    */
   readonly #known = new Map<string, { readonly fact: Fact; readonly change: number }>();
   readonly #countByLink = new Map<string, number>();
@@ -99,7 +100,8 @@ export class SiteNames {
    */
   hear(over: SiteLink, ownName: string, instances: readonly ToldInstance[]): void {
     const { id: link, terms } = over;
-    // A site that connects over a read-only link writes no versions, and must not be able to rename the sites that do.
+    // The site that opens a read-only link only receives data. It sends no versions, and must not be able to rename the
+    // sites that do, so what it says is ignored.
     if (terms.readOnly && !isCalling(over)) return;
     this.#consider(OWN + link, { site: ownName, hops: 0, link });
     for (const { instance, hops, site } of instances) {
@@ -111,14 +113,15 @@ export class SiteNames {
   #nameOf(instance: number): string | undefined {
     const heard = this.#known.get(String(instance))?.fact;
     if (!this.#ownInstances.has(instance)) return heard?.site;
-    // If a linked site has reported this instance too, its site is unknown: sites that were restored from the same
-    // backup have the same instances.
+    // The instance is one of this cluster's own. If a linked site has reported it too, its site is unknown: two sites
+    // that were restored from the same backup have the same instance ids.
     return heard && this.links.get(heard.link) ? undefined : (this.#ownName ??= this.#findOwnName());
   }
 
   /**
-   * Chooses a name for this site from those that its linked sites use for it. A site that has invited this one is
-   * preferred, because it passes the same name on to its other linked sites.
+   * Chooses a name for this site from the names that its linked sites use for it. It prefers a site to which this one
+   * opens the connection, such as the head office of a branch, because that site passes the same name on to its other
+   * linked sites.
    */
   #findOwnName(): string {
     const all = this.links.all();
@@ -160,8 +163,9 @@ export class SiteNames {
   }
 
   /**
-   * Whether the link over which the `known` name was learned still has a claim to name the site. It has none if it was
-   * removed. Of two links to the same site, such as `hq` and `hq-prices`, a read-only one gives way to one that is not.
+   * Decides between two links that report a site's name for the same node instance. Returns whether the name that is
+   * already `known` may stay, judged by the link over which it was learned. It may not if that link was removed. Of two
+   * links to the same site, such as `hq` and `hq-prices`, a read-only one also gives way to one that is not.
    */
   #stands(known: Naming, heard: Naming): boolean {
     const old = this.links.get(known.link)?.terms;
@@ -182,7 +186,8 @@ export class SiteNames {
     this.#saving.add(key);
     this.facts.publish(PREFIX + key, writer.take(), (error) => {
       this.#saving.delete(key);
-      // If the write has failed, forget the name. The other site sends it again on its next connection.
+      // If the disk has refused the fact, forget the site's name in memory too. The linked site that has reported the
+      // name sends it again on its next connection.
       if (error !== undefined) this.#set(key, undefined);
       else if (this.#known.get(key) !== known) this.#save(key);
       else if (this.#saving.size === 0) this.membership.spread();

@@ -25,7 +25,8 @@ export class SlowLog {
     for (const [name, sinceMs] of this.#sinceMs) {
       if (slowMembers.isSlow(name)) continue;
       this.#sinceMs.delete(name);
-      // A member that has gone from slow to suspect has not recovered. handoff/outage-log.ts reports it from here on.
+      // A member that no longer counts as slow because it now seems down has not recovered, so nothing is logged here.
+      // handoff/outage-log.ts logs its outage.
       if (membership.seemsAlive(name))
         environment.log("info", "member no longer slow", { member: name, slowMs: Math.round(nowMs - sinceMs) });
     }

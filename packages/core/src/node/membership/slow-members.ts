@@ -36,8 +36,8 @@ const TELL = { everyMs: 500, validMs: 2_000 };
 const REMIND_MS = 3_000;
 
 /**
- * The request id under which a gossip exchange is timed. Gossip messages have no id of their own, and no real request
- * has this one.
+ * Response times of members are measured by request id. Gossip messages have no id, so a gossip exchange is measured
+ * under this one, which no real request has.
  */
 const GOSSIP_ID = -1;
 
@@ -107,8 +107,8 @@ export class SlowMembers {
   }
 
   /**
-   * Sorts members by their rank, so that those that respond promptly come first. Members of equal rank keep their
-   * order.
+   * Sorts members so that those that respond promptly come first, before those with an overdue response and those that
+   * were judged slow. Members that are alike in this keep their order.
    */
   promptFirst(names: readonly string[]): readonly string[] {
     return names.every((name) => this.rankOf(name) === 0)
@@ -144,11 +144,12 @@ export class SlowMembers {
   }
 
   /**
-   * Whether a request that can be sent to only one member (it cannot be hedged) should wait until it is known whether
-   * the member `name` is slow. If so, `chooseAgain` is called as soon as that is known.
+   * Whether a request that cannot be hedged, and so goes to only one member, should wait until it is known whether the
+   * member `name` is slow. If so, `chooseAgain` is called as soon as that is known.
    *
-   * `hasRole` means that the request belongs to this member, for example as the proposer. It then also waits while the
-   * member is late but not yet judged slow, so that it is not sent elsewhere too early.
+   * `hasRole` means that `name` is the member that ought to handle the request, for example as the partition's
+   * proposer. The request then also waits while a response of that member is overdue but it has not been judged slow,
+   * so that the request is not sent elsewhere too early.
    */
   defers(name: string, hasRole: boolean, chooseAgain: () => void): boolean {
     const { clock } = this.#options;

@@ -62,7 +62,10 @@ export class AssignmentDriver {
     this.#schedule();
   }
 
-  /** A member reports which assignments it has on disk, and which partitions it has merged. */
+  /**
+   * Records a member's report of which assignments it has on disk, and which partitions it has fetched as a new owner.
+   * A change of owners that this node leads may be waiting for that, so its next step is scheduled.
+   */
   heard(instance: number, said: MessageOf<"owners-seen">): void {
     this.#calls.heard(instance, said);
     this.#schedule();
@@ -79,8 +82,8 @@ export class AssignmentDriver {
 
   #run(): void {
     const { environment, table, membership, memberTable } = this.#options;
-    // While members may be missing from the ring, do nothing. When their joins arrive, the ring changes, which calls
-    // this method again.
+    // Move no partition while the ring may lack members, because this node has lost their join events. When gossip
+    // brings those events again, the ring changes, and this method is called again.
     if (memberTable.isIncomplete) return;
     const next: PartitionAssignment[] = [];
     const proposed: PartitionAssignment[] = [];
@@ -108,8 +111,9 @@ export class AssignmentDriver {
       if (step.kind === "go") {
         next.push({ partition, assignment: step.next });
       } else if (step.kind === "unaccepted" && by.includes(environment.self)) {
-        // This node stores its own proposal before it sends it to others, so that it cannot propose a different
-        // assignment for the same epoch after a restart.
+        // The next assignment must be stored as a proposal by all old and new owners before it takes effect. This node
+        // stores it first, before it sends it to the others, so that it cannot propose a different assignment for the
+        // same epoch after a restart.
         (isMoving || !isOpen(step.next) ? proposed : opening).push({ partition, assignment: step.next });
       } else {
         for (const name of by.filter((each) => !down.has(each))) {
@@ -118,9 +122,9 @@ export class AssignmentDriver {
         }
       }
     }
-    // Only a limited number of partitions change owners at once, because each write to them goes to two sets of owners.
-    // Partitions that wait for a member that is down do not count towards the limit, or they would keep all others from
-    // moving.
+    // `opening` has the partitions that could begin a change of owners. Only a limited number change at once, because
+    // each write to them goes to both the old and the new owners. Partitions that wait for a member that is down do not
+    // count towards the limit, or they would keep all others from moving.
     proposed.push(...opening.slice(0, Math.max(0, limits.partitionsChangingMax - moving)));
     if (proposed.length > 0) this.#scope.start(this.#write(proposed, "proposals"));
     if (next.length > 0) this.#scope.start(this.#write(next, "assignments"));
@@ -138,8 +142,9 @@ export class AssignmentDriver {
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
     const isMember = (name: string): boolean => memberTable.isMember(name);
-    // An assignment may name an owner whose join this node has missed. In that case the step needs all members
-    // (`needsAll`): only if all have the same membership log is it certain that there is no such join.
+    // An assignment may name an owner whose join this node has not heard of. The next step of its change must then be
+    // confirmed by all members (`needsAll`), and not only by the old and new owners. Only if all members have the same
+    // membership events as this node is it certain that it has missed no join.
     const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     return (partition) => {
@@ -162,8 +167,9 @@ export class AssignmentDriver {
   }
 
   /**
-   * Stores the next assignments of partitions, either as proposals or to take effect. `#run` skips these partitions
-   * until the write has ended.
+   * Writes the next assignments of these partitions to this node's disk. With `proposals` they are only recorded as
+   * proposed, and with `assignments` they take effect. No further step is taken for these partitions until the write
+   * has ended.
    */
   *#write(next: readonly PartitionAssignment[], as: "proposals" | "assignments"): Task {
     const { table } = this.#options;

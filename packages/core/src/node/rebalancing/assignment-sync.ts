@@ -50,8 +50,9 @@ export class AssignmentSync {
   }
 
   /**
-   * Asks all members with other assignments, one after the other, until none is left. One is not enough: each may know
-   * assignments that the others lack, and answers can be lost.
+   * The background task that fetches newer assignments. It asks each member whose gossiped digest of its assignments
+   * differs from this node's, one after the other, until none is left. Asking one member is not enough: each may know
+   * assignments that the others lack, and responses can be lost.
    */
   *run(scope: Scope): Task {
     const { environment, membership } = this.#options;
@@ -64,7 +65,8 @@ export class AssignmentSync {
         yield* sleep(environment.clock, SYNC_DOWN_MS, "members with other assignments, which seem down");
       this.#isDue = false;
       const next = members.find(isUp);
-      // The request runs as a separate task, so that a member that does not respond delays no request to the others.
+      // The request for the member's assignments runs as a separate task, so that a member that does not respond delays
+      // no request to the others.
       if (next !== undefined) scope.start(this.#fetch(...next), () => this.#syncSoon());
     }
   }
@@ -76,14 +78,15 @@ export class AssignmentSync {
   told(message: MessageOf<"owners">, answer: Answer): void {
     const { membership, table, transfers } = this.#options;
     const told = this.#decode(message.records);
-    // Proposals are only accepted from a sender with the same membership log. Otherwise that sender may no longer be
-    // the one that drives the change, and its successor may already have asked this node for its proposals.
+    // Assignments that the sender proposes as the next ones are only accepted if it has the same ring as this node.
+    // With an outdated ring, it may no longer be the member that leads the change of owners. The member that has taken
+    // over may already have asked this node which proposals it has, and would miss a later one.
     const isHeeded = message.proposed !== undefined && message.ring === membership.memberTable.ring.version;
     const proposed = (isHeeded ? this.#decode(message.proposed) : []).filter(
       ({ partition, assignment }) => assignment.epoch === table.record(partition).epoch + 1,
     );
-    // If the disk refuses, no response is sent, so the sender asks again. It must not count anything that is not on
-    // this node's disk.
+    // If this node's disk refuses the assignments or the proposals, no response is sent, so the sender asks again. The
+    // sender takes a response to mean that they are on disk.
     table.proposals.keep(proposed, (isProposed) =>
       table.take(told, (kept) => {
         if (!isProposed || !kept) return;
@@ -105,12 +108,18 @@ export class AssignmentSync {
     peers.tell(author, this.#seen([placed]));
   }
 
-  /** Sends another member the assignments that it may lack. */
+  /**
+   * Responds to a member that has sent digests of its assignments, with this node's assignments for the partitions
+   * whose digests differ.
+   */
   synced(message: MessageOf<"owners-sync">, answer: Answer): void {
     answer({ kind: "owners-synced", records: this.#encode(this.#options.table.differing(message.digests)) });
   }
 
-  /** Compares the digest that a member has gossiped with this node's. */
+  /**
+   * Called when a member has gossiped the digest of its assignments. If that differs from this node's, the member will
+   * be asked for its assignments.
+   */
   gossiped(name: string, digest: bigint): void {
     if (digest === this.#options.table.digest) return void this.#differing.delete(name);
     this.#differing.set(name, digest);
@@ -155,8 +164,8 @@ export class AssignmentSync {
     if (reply.kind !== "owners-synced") return yield* noteFailure(`no assignments from ${name} (${reply.kind})`);
     const isKept = yield* wait<boolean>((done) => table.take(this.#decode(reply.records), done));
     if (!isKept) return yield* noteFailure(`the assignments from ${name} could not be stored`);
-    // The member has sent all that this node lacked, so it need not be asked again, unless it has gossiped a different
-    // digest meanwhile.
+    // The member has sent all assignments that this node lacked, so it need not be asked again, unless it has gossiped
+    // a different digest of its assignments meanwhile.
     if (this.#differing.get(name) === digest) this.#differing.delete(name);
   }
 

@@ -20,7 +20,10 @@ export interface TransferId {
 }
 
 export interface Checkpoint extends TransferId {
-  /** All keys below this hash were merged. */
+  /**
+   * How far the transfer of the partition has come: all keys with a lower hash were fetched from the source and stored.
+   * `ENDED` if the transfer is finished.
+   */
   readonly fromHash: bigint | typeof ENDED;
 }
 
@@ -37,7 +40,7 @@ export class Checkpoints {
     const checkpoints = new Checkpoints(primitives, storage);
     const read = (name: string, value: Uint8Array): void => {
       const bytes = unseal(primitives, name, value);
-      // A damaged checkpoint is ignored: the transfer starts again.
+      // A damaged checkpoint is ignored, so the transfer whose progress it recorded starts again from the beginning.
       if (bytes !== undefined) checkpoints.#note(decode(primitives, bytes));
     };
     storage.scanMeta(metaPrefix, read, () => done(checkpoints));
@@ -50,13 +53,19 @@ export class Checkpoints {
     storage.scanMeta(metaPrefix, remove, () => done(meta));
   }
 
-  /** The hash from which to continue; 0 if there is no checkpoint for this transfer. */
+  /**
+   * Returns the key hash from which the transfer of a partition from the member `from` continues. It is 0 if no
+   * progress was saved for this epoch, and `ENDED` if the transfer is finished.
+   */
   get({ partition, epoch, from }: TransferId): bigint | typeof ENDED {
     const known = this.#known.get(partition)?.get(from);
     return known?.epoch === epoch ? known.fromHash : 0n;
   }
 
-  /** Stores a checkpoint without waiting for the disk. If it is lost, a part of the transfer is repeated. */
+  /**
+   * Saves how far the transfer of a partition has come, without waiting for the disk. If a crash loses this checkpoint,
+   * a part of the transfer is merely repeated.
+   */
   keep(checkpoint: Checkpoint): void {
     this.#note(checkpoint);
     const name = nameOf(checkpoint);
@@ -66,15 +75,17 @@ export class Checkpoints {
     );
   }
 
-  /** Removes a partition's checkpoints, except those of the epoch `except`. */
+  /**
+   * Removes the saved progress of a partition's transfers, except of those for the assignment with the epoch `except`.
+   */
   forget(partition: number, except?: number): void {
     const meta = this.forgotten(partition, except);
     if (meta.length > 0) this.storage.apply({ meta }, () => {});
   }
 
   /**
-   * Like {@link forget}, but removes the partition's checkpoints only from memory, and returns the writes that remove
-   * them from disk.
+   * Forgets the saved progress of a partition's transfers, like {@link forget}, but only in memory. Returns the writes
+   * that remove it from disk, which the caller must apply.
    */
   forgotten(partition: number, except?: number): MetaWrite[] {
     const known = this.#known.get(partition);
@@ -96,7 +107,10 @@ function nameOf({ partition, from }: TransferId): string {
   return `${metaPrefix}${partition.toString(16).padStart(4, "0")}/${from}`;
 }
 
-/** Encodes a checkpoint as: partition u16, epoch uvarint, from string, ended u8, hash u64. */
+/**
+ * Encodes the progress of a transfer. The fields are, in order: the partition (u16), the epoch (uvarint), the source's
+ * name (string), whether the transfer has ended (u8), and the hash from which it continues (u64).
+ */
 function encode(primitives: Primitives, { partition, epoch, from, fromHash }: Checkpoint): Uint8Array {
   const writer = new Writer(primitives.text);
   writer.u16(partition);

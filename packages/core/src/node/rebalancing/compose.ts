@@ -89,7 +89,9 @@ export class Rebalancing {
     this.#driver.heard(instance, said);
   }
 
-  /** The number of partitions that are changing owners or must do so. */
+  /**
+   * The number of partitions that are changing owners, or have yet to begin because the ring gives them other owners.
+   */
   get partitionsChanging(): number {
     const { environment, membership, table } = this.#options;
     const { ring } = membership.memberTable;

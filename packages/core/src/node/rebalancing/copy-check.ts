@@ -104,8 +104,9 @@ export class CopyCheck {
       const { epoch } = placements.of(partition);
       const reply = yield* ask(peers, owner, { kind: "verify", partition, epoch, records }, limits.handoffTimeoutMs);
       if (reply.kind !== "fenced" || !mayRepeat) return reply.kind === "verify-reply" ? reply.held : undefined;
-      // The owner has a different epoch, perhaps because this node learned of the end of a change just before it.
-      // Exchange assignments, and ask once more.
+      // The owner has refused the request because it has a different epoch of the partition's assignment. For example,
+      // it may not have learned yet that a change of owners has ended. Bring both nodes to the newer assignment, and
+      // ask once more.
       yield* reconcile(fence, owner, partition, reply);
     }
   }

@@ -78,8 +78,8 @@ export class Departure {
   }
 
   /**
-   * Called at the start if this member had already recorded its own removal. Tells the other members, in case they have
-   * not learned of it.
+   * Called at the node's start if it had already recorded its own removal from the cluster before it stopped. Tells the
+   * other members of the removal, in case they have not learned of it.
    */
   resume(): void {
     const { environment, hints, onLeftBefore } = this.#options;
@@ -97,14 +97,14 @@ export class Departure {
     const { environment, sweeper, dismissClients, onDeparted } = this.#options;
     yield* this.#until("its partitions and hints to reach other members", () => this.#ownsNothing());
 
-    // Make the sweeper check all partitions again. It may have skipped a copy because of a hint that a full disk then
-    // refused to store.
+    // Make the sweeper, which deletes this node's copies of keys that it does not own, check all partitions again. It
+    // may have kept a copy because a hint for it was being written, and a full disk may then have refused that hint.
     sweeper.placementsChanged(Array(environment.identity.partitions).keys());
     const isEmpty = (): boolean => this.#ownsNothing() && sweeper.isDone;
     yield* this.#until("other members to confirm its copies", isEmpty);
 
-    // The clients are sent away before the removal is recorded, because most requests are refused after it. Their last
-    // writes may leave new hints, so those are waited for again.
+    // The clients are told to use other nodes before this member's removal is recorded, because most requests are
+    // refused afterwards. Their last writes may leave new hints on this node, so it waits once more until it has none.
     let haveClientsGone = dismissClients === undefined;
     this.#recallClients = dismissClients?.(() => void (haveClientsGone = true));
     let removedAtMs;
@@ -118,7 +118,10 @@ export class Departure {
     onDeparted();
   }
 
-  /** Whether this node has no hints and is in no assignment, and all members know those assignments. */
+  /**
+   * Whether this node has no hints left to deliver, is neither an old nor a new owner of any partition, and all
+   * reachable members have the assignments that say so.
+   */
   #ownsNothing(): boolean {
     const { environment, membership, table, hints } = this.#options;
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
@@ -143,7 +146,8 @@ export class Departure {
         isKept = kept;
         if (kept) return;
         this.isRemoved = hints.isClosed = false;
-        // The leave may have been cancelled meanwhile.
+        // The disk has refused the removal, so this node is still a member. Its request to leave may have been
+        // cancelled during the write, so check the ring again.
         this.ringChanged();
       },
     );

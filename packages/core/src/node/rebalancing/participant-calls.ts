@@ -1,6 +1,7 @@
 /**
- * The messages of the member that drives a change of owners. It sends assignments and proposals to the old and new
- * owners for which a step is waiting, and records their responses.
+ * Sends the messages of the member that leads a partition's change of owners (assignment-driver.ts). Each step of the
+ * change needs the old and new owners to store the current assignment, or the one that is proposed to follow it. This
+ * class sends these to the owners that have not confirmed them yet, and records their responses.
  */
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, wait, type Task } from "../../base/task.js";
@@ -17,7 +18,7 @@ import type { Transfers } from "./transfers.js";
 
 const ANSWER_TIMEOUT_MS = 2_000;
 /**
- * A new owner that was told to fetch a partition, and has not confirmed that it has the data, is asked again after this
+ * If a new owner was told to fetch a partition and has not confirmed that it has the data, it is asked again after this
  * time.
  */
 const ASK_AGAIN_MS = 1_000;
@@ -33,13 +34,16 @@ export interface Progress {
   readonly seen: Set<number>;
   /** New owners that have merged the partition. */
   readonly confirmed: Set<number>;
-  /** When each new owner was last told to start merging. */
+  /** When each new owner, by instance id, was last told to start fetching the partition from the old owners. */
   readonly begunAtMs: Map<number, number>;
-  /** Members that have this node's proposal on disk. */
+  /**
+   * The instance ids of the members that have stored the assignment that this node proposes as the partition's next
+   * one.
+   */
   readonly accepted: Set<number>;
   /**
-   * A proposal for the next assignment that another member has reported as stored, possibly from an earlier driver of
-   * the change.
+   * An assignment that another member has stored as proposed to follow the current one. It may come from a member that
+   * led this change of owners before this node did.
    */
   reported: Assignment | undefined;
 }
@@ -93,8 +97,9 @@ export class ParticipantCalls {
   }
 
   /**
-   * Forgets which members have stored the assignments and proposals. Those responses count only as long as this node
-   * has the same ring as they were given for.
+   * Called when the ring has changed. Forgets which members have confirmed that they have stored each partition's
+   * current assignment and its proposed next one. Such a confirmation is valid only for the ring for which it was
+   * given.
    */
   ringChanged(): void {
     for (const { seen, accepted } of this.#progress.values()) {

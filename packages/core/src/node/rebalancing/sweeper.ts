@@ -22,7 +22,10 @@ const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 8_000;
 
 export interface SweeperOptions extends CopyCheckOptions {
-  /** This node's hints. A copy for which there is a hint must not be deleted until the hint has been delivered. */
+  /**
+   * This node's hints. Its copy of a key that it does not own must not be deleted while there is a hint for that key,
+   * because delivering the hint means sending that copy.
+   */
   readonly hints: Pick<Hints, "queue" | "areExpectedIn">;
 }
 
@@ -61,7 +64,10 @@ export class Sweeper {
     this.#moreDue.wake();
   }
 
-  /** Schedules a sweep of the partition, unless it is already waiting for a retry. */
+  /**
+   * Schedules a scan of the partition that deletes this node's copies of its keys, if the node does not own it. Does
+   * nothing if an earlier attempt for this partition is already waiting for its retry.
+   */
   sweep(partition: number): void {
     if (!this.#postponed.has(partition)) this.placementsChanged([partition]);
   }
@@ -86,7 +92,8 @@ export class Sweeper {
       while (this.#due.size === 0) yield* this.#moreDue.wait(undefined);
       this.#isRunning = true;
       yield* this.#pacing.rest(0, "its next partition");
-      // The loop also reaches the partitions that become due while it waits.
+      // Iterating a `Map` includes entries that are added meanwhile, so this loop also reaches the partitions that are
+      // scheduled while it runs.
       for (const [partition, due] of this.#due) {
         this.#due.delete(partition);
         if (due === "all") {
@@ -113,7 +120,8 @@ export class Sweeper {
       yield* this.#pacing.rest(this.#retryMs, "the next attempt to give up copies");
       const partitions = [...this.#postponed];
       this.#postponed.clear();
-      // Log once, when the pause is about to reach its maximum, and not at every retry.
+      // The pause between attempts to delete the remaining copies doubles each time. Log only once, when it is about to
+      // reach its maximum, and not at every attempt.
       if (2 * this.#retryMs === RETRY_MAX_MS) {
         const owners = [...new Set(partitions.flatMap((partition) => placements.of(partition).all))];
         const fields = { partitions: partitions.length, owners };
@@ -135,8 +143,8 @@ export class Sweeper {
     const walk = this.#pacing.byHash<StoredRecord>(
       (from, visit, done) => {
         if (!this.#isForeign(partition)) return done({ damaged: 0 });
-        // If the copies cannot be deleted now, the scan stops at the first record and schedules a retry. An empty
-        // partition needs no retry.
+        // If this node's copies of the partition cannot be deleted now, the scan stops at the first record and
+        // schedules a retry. The scan is begun anyway, because a partition without records needs no retry.
         replica.scan(partition, from, HASH_MAX, this.#mustWait(partition) ? postpone : visit, done);
       },
       (stored) => {
@@ -147,7 +155,10 @@ export class Sweeper {
     while (yield* walk.next()) if (found.length > 0) yield* this.#giveUp(partition, found.splice(0));
   }
 
-  /** Asks the owners which of the copies they have, and deletes those. */
+  /**
+   * `found` has this node's copies of keys that it does not own. Asks the partition's owners which of them they have on
+   * disk, and deletes from this node those that enough owners have.
+   */
   *#giveUp(partition: number, found: readonly ForeignCopy[]): Task {
     const { placements, budget } = this.#options;
     yield* spend(budget, "transfers", bytesOf(found));
@@ -159,18 +170,19 @@ export class Sweeper {
   }
 
   /**
-   * Deletes a copy if that is still safe, and otherwise schedules a retry. `spareIn` is the epoch of the assignment
-   * whose owners have confirmed the copy, or undefined if too few have.
+   * Deletes this node's copy of a key that it does not own, if that is still safe, and otherwise schedules a retry.
+   * `spareIn` is the epoch of the assignment whose owners have confirmed that they have the same state, or undefined if
+   * too few have.
    */
   *#remove(copy: ForeignCopy, spareIn: number | undefined): Task {
     const { placements, replica } = this.#options;
     const isRemoved = yield* wait<boolean>((done) => {
-      // The conditions are checked again atomically with the removal, because the record or its owners may have changed
-      // since the owners confirmed it.
+      // The owners have confirmed that they have this state, but this node's record or the partition's owners may have
+      // changed since. So both are checked again while the key is locked for the removal.
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
-        // A record needs no confirmation if it is damaged, was deleted with its bucket, or is a tombstone that is being
-        // reaped.
+        // This node may delete its record without the owners' confirmation that they have it if the record is damaged,
+        // was deleted with its bucket, or is a tombstone that all replicas are about to remove.
         const isWorthless = record === undefined || record.reaped === true;
         const isSpare = record?.digest === copy.digest && placements.of(copy.key.partition).epoch === spareIn;
         if ((isWorthless || isSpare) && this.#isUnneeded(copy)) return { remove: true };

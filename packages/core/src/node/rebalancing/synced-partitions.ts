@@ -12,8 +12,8 @@ export const syncedMetaName = "whole";
 export class SyncedPartitions {
   readonly #synced: Set<number>;
   /**
-   * The partitions that were complete in the backup from which this data directory was restored, and are being merged
-   * from the other owners again. Only a restore by release 0.2.0 leaves any.
+   * The partitions that were complete in the backup from which this data directory was restored, and that this node is
+   * fetching from the other owners again. The set is empty unless the restore was done by release 0.2.0.
    */
   readonly #restored: Set<number>;
 
@@ -22,7 +22,10 @@ export class SyncedPartitions {
     this.#restored = new Set(restored);
   }
 
-  /** Decodes the stored set. If its record is missing or damaged, no partition counts as merged. */
+  /**
+   * Decodes the stored set of partitions that this node has completely fetched from their other owners. If the record
+   * is missing or damaged, the set is empty, so all partitions are fetched again.
+   */
   static decode(primitives: Primitives, outcome: ReadOutcome): SyncedPartitions {
     const bytes = outcome.kind === "found" ? unseal(primitives, syncedMetaName, outcome.value) : undefined;
     if (bytes === undefined) return new SyncedPartitions();

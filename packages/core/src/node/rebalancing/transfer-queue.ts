@@ -15,7 +15,10 @@ interface Transfer {
 export class TransferQueue {
   /** The transfers that are waiting to run, in order, each with the function that resumes its task. */
   readonly #waiting = new Map<Transfer, () => void>();
-  /** The transfers that have failed and wait for a retry. One shared timer moves them all back to `#waiting`. */
+  /**
+   * The transfers of partitions that have failed and wait for a retry, each with the function that resumes its task.
+   * One shared timer moves them all back to the queue `#waiting`.
+   */
   readonly #failed = new Map<Transfer, () => void>();
   /** The running transfers, by partition. */
   readonly #running = new Map<number, Transfer>();
@@ -41,8 +44,8 @@ export class TransferQueue {
   }
 
   /**
-   * Takes a transfer out of the queue. This does not start the next one, because the same change of the ring may be
-   * about to cancel that one too. Call `admit` afterwards.
+   * Removes a transfer, whether it is waiting or running. This does not start the next waiting transfer, because the
+   * same change of the ring may be about to cancel that one too. Call `admit` afterwards to start it.
    */
   remove(transfer: Transfer): void {
     this.#waiting.delete(transfer);

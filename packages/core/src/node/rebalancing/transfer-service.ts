@@ -16,8 +16,9 @@ import type { Replica } from "../replica/replica.js";
 import { weighPartitions } from "./weights.js";
 
 /**
- * How many records are read concurrently to confirm another node's copies. This limits memory, because this node's
- * records may be much larger than the copies by which that node has sized its request.
+ * Before another node deletes its copies of keys, it asks whether this node has the same states. This many records are
+ * read concurrently to check that. The limit bounds memory: the asking node sizes its request by its own copies, and
+ * this node's records may be much larger.
  */
 const READS_AT_ONCE = 16;
 
@@ -90,7 +91,8 @@ export class TransferService {
     let bytes = 0;
     const take = (record: StoredRecord): boolean => {
       const local = replica.decode(record);
-      // A tombstone that is flagged `reaped` is about to be removed from all owners, so no new copy of it may be made.
+      // Damaged records are not sent. Nor is a tombstone that is flagged `reaped`: it is about to be removed from all
+      // owners, so no new copy of it may be made.
       if (local === undefined || local.reaped === true) return true;
       states.push({ id: record.key, body: local.body });
       bytes += record.key.length + local.body.length;
@@ -118,8 +120,8 @@ export class TransferService {
         storage.get(place, take, true);
       });
     const held = yield* all(records.map(isHeld), READS_AT_ONCE);
-    // What was read may not be on disk yet, and a full disk may still roll it back. An empty batch becomes durable only
-    // after it.
+    // The records that were just read may not be on disk yet, and a full disk may still roll them back. Batches become
+    // durable in order, so waiting for an empty batch waits for the fsync of those records.
     const error = yield* wait((done) => storage.apply({}, done));
     const isDurable = error === undefined && replica.writer.rollbacks === rollbacks;
     return { kind: "verify-reply", held: isDurable ? held : [] };

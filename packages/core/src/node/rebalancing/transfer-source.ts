@@ -42,12 +42,15 @@ export interface TransferOptions {
   readonly journalCopies?: JournalCopies;
   /** Called when a page of the source's index has been merged and is on disk, and `fromHash` has advanced past it. */
   readonly onPage?: () => void;
-  /** Called for each fetched state that is on disk. */
+  /** Called for each key's state that the transfer has fetched, once it is on this node's disk. */
   readonly onState?: () => void;
 }
 
 export class TransferSource {
-  /** `done` is the number of the source's keys that were compared so far, out of `total`. */
+  /**
+   * The progress of the transfer: `done` is the number of the sending member's keys that were compared with this node's
+   * so far, out of `total`.
+   */
   done = 0;
   total = 0;
   /** All keys below this hash were merged. */
@@ -99,14 +102,14 @@ export class TransferSource {
   /** Returns the hashes of the page's keys that this node lacks, or has in another state. */
   *#compare(page: Page, toHash: bigint): Task<bigint[]> {
     const { placements, storage } = this.parts;
-    // A damaged record keeps its digest in the index, so it would not be fetched here. Normally it is repaired later
-    // from the other owners. If this node will be the partition's only owner, that is impossible, so it fetches all
-    // records.
+    // Normally only keys whose digests differ are fetched. A damaged record keeps its digest in the store's index, so
+    // it is not fetched, but repaired later from the other owners. If this node will be the partition's only owner, no
+    // such repair is possible, so it fetches all records.
     const isOnlyOwner = placements.ring.owners(this.partition).length === 1;
     const held = new Map<bigint, bigint>();
     const note = ({ hash, digest }: IndexEntry): boolean => {
-      // If two keys here have the same hash, it is unclear which digest to compare. 0 matches no digest, so both keys
-      // are fetched.
+      // If two of this node's keys have the same hash, it is unclear which of their digests to compare with the sending
+      // member's. 0 matches no digest, so both keys are fetched.
       held.set(hash, held.has(hash) ? 0n : digest);
       return true;
     };

@@ -1,8 +1,11 @@
 /**
- * Merges partitions from other members, for one of two reasons. Either this node becomes an owner, and then confirms
- * the merge to the member that drives the change (I58). Or it is an owner but may have lost data, because its disk was
- * replaced or records are unreadable (I27). The progress for each partition and source is stored on disk, so that a
- * transfer continues after a crash.
+ * Fetches whole partitions from other members, and merges their states into this node's records. This is called
+ * *merging* a partition, and each member that it is fetched from is a *source*.
+ *
+ * There are two reasons for it. Either this node becomes an owner, and then confirms the merge to the member that leads
+ * the change of owners (I58). Or it is an owner but may have lost data, because its disk was replaced or records are
+ * unreadable (I27). The progress for each partition and source is stored on disk, so that a transfer continues after a
+ * crash.
  */
 import { assert } from "../../base/assert.js";
 import type { Scope } from "../../base/scope.js";
@@ -30,18 +33,23 @@ const SYNCED_AT_ONCE = 16;
 interface Merge {
   readonly partition: number;
   /**
-   * The epoch of the assignment that makes this node an owner. 0 if the partition is merged only because data may be
-   * lost.
+   * The epoch of the assignment that makes this node an owner of the partition. 0 if it is an owner already, and
+   * fetches the partition only because it may have lost data.
    */
   readonly epoch: number;
-  /** Whether reads already use this node for the partition, although it may lack writes. */
+  /** Whether this node already serves reads of the partition while it is still fetching it, and so may lack writes. */
   readonly isSyncing: boolean;
-  /** The members from which the partition is not merged yet. */
+  /** The members from which this node has yet to fetch the whole partition, by name, each with its transfer. */
   readonly missing: Map<string, { readonly source: TransferSource; readonly scope: Scope }>;
-  /** Woken when `missing` has lost members. */
+  /**
+   * Woken when members were removed from `missing`, the set of members from which the partition must still be fetched.
+   */
   readonly fewerMissing: Signal;
   readonly sinceMs: number;
-  /** The scope of the merge's task, and the parent of each source's scope. Stopping it cancels the whole merge. */
+  /**
+   * The scope of the task that fetches the partition, and the parent of the scopes of its transfers from the individual
+   * members. Stopping it cancels all of them.
+   */
   readonly scope: Scope;
 }
 
@@ -63,7 +71,10 @@ export class Transfers {
   keysReceived = 0;
   readonly #options: TransfersOptions;
   readonly #merges = new Map<number, Merge>();
-  /** For each partition, the epoch of the assignment for which it was merged from all sources. */
+  /**
+   * For each partition that this node has completely fetched for a change of owners, the epoch of the assignment that
+   * required it.
+   */
   readonly #confirmed = new Map<number, number>();
   readonly #scope: Scope;
   readonly #queue: TransferQueue;
@@ -95,8 +106,9 @@ export class Transfers {
   }
 
   /**
-   * Called when the owners of these partitions may have changed. Starts to merge those that this node owns and has not
-   * merged, and forgets those that it no longer owns.
+   * Called when the owners of these partitions may have changed. For each one that this node owns but has not
+   * completely fetched from the other owners, it starts or adjusts the transfers. For each one that it no longer owns,
+   * it cancels them, and forgets that it had the data.
    */
   placementsChanged(partitions: Iterable<number>): void {
     const { placements, synced } = this.#options;
@@ -116,8 +128,8 @@ export class Transfers {
   }
 
   /**
-   * Called when any key of this partition may have been lost on this node. Merges the partition from the other owners
-   * again. Until that is done, this node's "not found" for a key does not count in a quorum.
+   * Called when this node may have lost keys of the partition, and cannot tell which. Fetches the partition from the
+   * other owners again. Until that is done, this node's "not found" for a key does not count in a quorum.
    */
   resync(partition: number): void {
     const { placements, synced } = this.#options;
@@ -152,15 +164,15 @@ export class Transfers {
     const { environment, table, synced } = this.#options;
     const record = table.record(partition);
     if (record.epoch !== epoch || record.phase !== COPYING) return false;
-    // A node that was not an owner before had not merged the partition. So if it has merged it now, it did so for this
-    // assignment.
+    // `synced` has the partitions that this node has completely fetched. A node that was not an owner before did not
+    // have the partition there. So if it is there now, it was fetched for this assignment.
     const isNew = !record.from.includes(environment.self);
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
   }
 
   /**
-   * Waits until a partition has been merged from all its sources, and then records and reports that. Meanwhile a change
-   * of the ring may add or remove sources, or cancel this task.
+   * Waits until this node has fetched a partition from all members that it must copy it from, and then records and
+   * reports that it has the data. Meanwhile a change of the ring may add or remove such members, or cancel this task.
    */
   *#merge(merge: Merge): Task {
     const { synced, checkpoints, onConfirmed, onProgress } = this.#options;
@@ -177,8 +189,9 @@ export class Transfers {
     if (epoch > 0) this.#confirmed.set(partition, epoch);
     const forgotten = checkpoints.forgotten(partition);
 
-    // The member that drives the change is told only when the result is on disk, because it must still be true after a
-    // restart.
+    // Store that this node has the whole partition. Only then is the member that leads the change of owners told,
+    // because that must still be true after a restart. When partitions are refilled after a loss of data (epoch 0),
+    // several share one such write.
     if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
       yield* wait<void>((done) => this.#writeSynced(forgotten, done));
     if (this.hasConfirmed(partition, epoch)) onConfirmed(partition);
@@ -186,11 +199,11 @@ export class Transfers {
   }
 
   /**
-   * Makes the consensus votes that this node may have lost with its data harmless. It has all other owners promise a
-   * new term, which ends the terms in which it may have voted (consensus/outbidding.ts).
+   * A node that has lost data may also have forgotten its consensus votes in the partition. To make them harmless, it
+   * has all other owners promise a new term, which ends the terms in which it may have voted (consensus/outbidding.ts).
    *
    * That needs all other owners to be up, so it is done after the partition's data has been copied. If a new term was
-   * needed, the partition is then merged once more, to get what was written in between.
+   * needed, the partition is then fetched once more, to get what was written in between.
    */
   *#voidLostVotes(merge: Merge): Task {
     const { environment, outbidding, checkpoints } = this.#options;
@@ -224,14 +237,18 @@ export class Transfers {
     this.#queue.admit();
   }
 
-  /** Adapts the merge of an owned partition to its current assignment. */
+  /**
+   * Starts, cancels or adjusts the transfers by which this node fetches a partition that it owns, so that they match
+   * the partition's current assignment.
+   */
   #reconsider(partition: number): void {
     const { environment, memberTable, table, synced } = this.#options;
     const record = table.record(partition);
     const merge = this.#merges.get(partition);
     if (record.phase === COPYING && !record.from.includes(environment.self)) {
-      // A new owner does not start to fetch the partition here, but in `begin`, when the member that drives the change
-      // says so. If it has started, it stops waiting for sources that were removed from the cluster.
+      // This node is becoming an owner. It does not start to fetch the partition here, but in `begin`, when the member
+      // that leads the change of owners says so. If it has started already, it stops waiting for old owners that were
+      // removed from the cluster.
       if (merge !== undefined && merge.epoch !== record.epoch) this.#dropMerge(partition);
       this.#narrow(partition, memberTable.isCounted);
     } else if (!synced.has(partition)) {
@@ -277,7 +294,10 @@ export class Transfers {
     scope.start(this.#merge(merge), () => scope.stop());
   }
 
-  /** Cancels the merge of a partition, and removes its checkpoints, except those of the epoch `except`. */
+  /**
+   * Stops fetching a partition from other members, and removes the saved progress of its transfers, except of those for
+   * the epoch `except`.
+   */
   #dropMerge(partition: number, except?: number): void {
     this.#merges.get(partition)?.scope.stop();
     this.#merges.delete(partition);
@@ -301,8 +321,8 @@ export class Transfers {
   }
 
   /**
-   * Cancels a partition's transfers from the sources that are no longer needed. If no source is left, the merge's task
-   * continues synchronously, within this call.
+   * Cancels the transfers of a partition from the members for which `isNeeded` is false. If no transfer is left, the
+   * partition is complete, and the task that waits for that (`#merge`) continues synchronously, within this call.
    */
   #narrow(partition: number, isNeeded: (name: string) => boolean): void {
     const merge = this.#merges.get(partition);

@@ -6,7 +6,7 @@ import type { AssignmentTable } from "../membership/placement/assignment-table.j
 
 export interface Awaited {
   readonly name: string;
-  /** The number of partitions that cannot reach their target owners without this member. */
+  /** The number of partitions that cannot move to their new owners while this member is down. */
   readonly partitions: number;
 }
 

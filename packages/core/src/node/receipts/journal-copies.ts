@@ -36,8 +36,9 @@ type Done = (isCopied: boolean) => void;
 /** How much of a partition's deduplication records this node has sent to one member. */
 interface Sent {
   /**
-   * `after` is the number of the last journal page that was sent. `changes` is the journal's count of changes in the
-   * partition at the time when the final pages were read.
+   * `after` is the number of the last page of the journal that was sent to the member. `changes` is how often the
+   * partition's deduplication records had changed when the final pages were read. If that count has risen since, there
+   * is more to send.
    */
   after: number;
   changes: number;
@@ -144,8 +145,9 @@ export class JournalCopies {
     for (;;) {
       const changes = journal.dot.changesIn(partition);
       const excerpt = yield* wait<Excerpt>((done) => readExcerpt(journal, partition, sent.after, done));
-      // A horizon says up to when this node may have lost receipts, and the receiver adopts it. A fallback never stores
-      // registers, so it sends only its horizon for eventually consistent keys.
+      // A *horizon* is the time up to which a node may have lost deduplication records. It is sent along, and the
+      // receiver adopts it. The sender is a fallback, which never stores registers, so it sends only its horizon for
+      // eventually consistent keys (`dot`).
       const horizons = excerpt.horizons.filter(({ of }) => of === "dot");
       yield* spend(budget, "hints", bytesOf(excerpt));
       const reply = yield* ask(peers, to, { kind: "store-excerpt", partition, ...excerpt, horizons }, TIMEOUT_MS);

@@ -34,8 +34,8 @@ export interface NoEffectOptions {
  */
 const NO_ACTOR = new ChainActor(0, 0, 0, 0);
 /**
- * The counter of the placeholder dot encodes the write's result. This value means success, and each higher one stands
- * for the error code of a refusal.
+ * The deduplication record of a write that created no version has no real dot, so the counter of its placeholder dot
+ * encodes the write's result. This value means success, and each higher one stands for the error code of a refusal.
  */
 const DONE = 1;
 

@@ -52,9 +52,9 @@ export class ReceiptService {
   }
 
   /**
-   * Finds the requested deduplication records on this node. The key's state is read before the journal, because a
-   * record may move from the state to the journal between the two reads. The state is read even if its bucket was
-   * deleted, because its records stay there until the state is removed.
+   * Finds a write's deduplication records on this node, in the key's state and in the journal. Records move from the
+   * state to the journal, so the state is read first: a record that moves between the two reads is then not missed. The
+   * state is read even if its bucket was deleted, because its deduplication records stay in it until it is removed.
    */
   find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
     const { environment, placements, replica, votingRights, journal } = this.#options;

@@ -3,8 +3,9 @@
  * creates the same version again, with a second dot. If a client has since replaced the first version, the duplicate
  * must be removed too (I13).
  *
- * Every merge does that, but only with the deduplication records that are in memory. This class checks a key again when
- * further records turn up.
+ * Every merge of two states removes such duplicates, but recognizes them only by the deduplication records that are in
+ * memory. This class checks a key again when further deduplication records are read from disk or arrive from another
+ * node.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";

@@ -47,8 +47,9 @@ export interface BootRecord {
    */
   readonly witnesses?: readonly number[];
   /**
-   * Whether the previous start had no `key` yet. A later start of another copy of the directory then has a different
-   * key, so its signature cannot be verified. This field is not stored.
+   * Whether the data directory's secret `key` was only created at this start. Another copy of the directory then has a
+   * different key, so this node cannot verify the signature by which that copy would prove its later start. This field
+   * is not stored.
    */
   readonly isKeyNew?: boolean;
 }
@@ -121,16 +122,18 @@ const PROVISIONAL_FROM = 2 ** 40;
 const PROVISIONAL_PLACES = 2 ** 47 - PROVISIONAL_FROM;
 
 /**
- * Returns the number from which `birth` is counted while the data directory may be an old copy. `draw` is a random
- * number from 0 to 1.
+ * Each actor that a node creates has a serial number, its `birth`. Returns the large random number from which births
+ * are counted while the data directory may be an old copy, so that they differ from those of other copies. `draw` is a
+ * random number from 0 to 1.
  */
 export function provisionalBirth(draw: number): number {
   return PROVISIONAL_FROM + Math.floor(draw * PROVISIONAL_PLACES);
 }
 
 /**
- * Returns the number from which `birth` is counted once the data directory is known to be current. It is small, so that
- * V8 can keep births as 31-bit integers. `draw` is a random number from 0 to 1.
+ * Each actor that a node creates has a serial number, its `birth`. Returns the random number from which births are
+ * counted once the data directory is known not to be an old copy. It is small, so that V8 can keep births as 31-bit
+ * integers. `draw` is a random number from 0 to 1.
  */
 export function smallBirth(draw: number): number {
   return Math.floor(draw * 2 ** 30);
@@ -140,8 +143,8 @@ export class Actors {
   #births = 0;
   #floor: LifetimeMark;
   /**
-   * Set while the data directory may be an old copy. Only lifetimes of this start with a higher `birth` may then create
-   * dots.
+   * Set while the data directory may be an old copy, which would not know all dots of its earlier actors. Dots may then
+   * only be created by actors of the current start whose serial number (`birth`) is above this value.
    */
   #provisionalFrom: number | undefined;
   #highestBirth = 0;
@@ -160,9 +163,10 @@ export class Actors {
   }
 
   /**
-   * Called at a start when the data directory may be an old copy, which would not know all dots of its actors. The
-   * actors of earlier starts create no dots until both `proven` and `witnessed` are called. New actors count their
-   * births from `provisionalFrom`.
+   * Called at a start when the data directory may be an old copy, which would not know all dots that its actors have
+   * created. The actors of earlier starts then create no dots until two things are known: that the directory is not an
+   * old copy (`proven`), and that the cluster was not copied as a whole (`witnessed`). New actors get serial numbers
+   * (births) above `provisionalFrom`.
    */
   doubt(provisionalFrom: number): void {
     this.#provisionalFrom = provisionalFrom;
@@ -172,19 +176,21 @@ export class Actors {
 
   /**
    * Called when the other members have confirmed that they know no later start of this node, so the data directory is
-   * not an old copy. If `from` is given, births are counted on from this smaller number.
+   * not an old copy. New actors no longer need large random serial numbers (births) to differ from those of a copy. If
+   * `from` is given, their births are counted from this smaller number.
    */
   proven(from: number | undefined): void {
     if (this.#provisionalFrom === undefined) return;
     this.#provisionalFrom = undefined;
-    // If `retireAll` was called during this start, lifetimes with smaller births count as retired, so the count must
-    // not go back.
+    // If all actors were retired during this start (`retireAll`), every serial number (birth) below the one reached
+    // then counts as retired. New actors must stay above it, so the count cannot restart from `from`.
     if (from !== undefined && (this.#floor.boot < this.boot || this.#floor.birth === 0)) this.#births = from;
   }
 
   /**
-   * Called when another member's process is found to have been running since before this node's last stop. The cluster
-   * was then not copied as a whole, so no copy of this node continues its earlier lifetimes.
+   * Called when another member's process is found to have been running since before this node's last stop. This node is
+   * then not part of a second cluster that was started from copies of all data directories. So no copy of this node
+   * uses its earlier actors, and it may go on using them.
    */
   witnessed(): void {
     this.#mayHaveTwin = false;
@@ -230,7 +236,10 @@ export class Actors {
     this.#floor = { boot: this.boot, birth: this.#births + 1 };
   }
 
-  /** Returns the fields that the node writes to its boot record when it stops. */
+  /**
+   * Returns what the node stores about its actors when it stops, for its next start. `floor` is the oldest lifetime
+   * whose actors may still create dots, and `clean` says whether every dot that was sent is on disk.
+   */
   closing(clean: boolean): Pick<BootRecord, "boot" | "clean" | "floor"> {
     const { boot } = this;
     return { boot, clean, floor: this.#mayHaveTwin && this.#floor.boot < boot ? { boot, birth: 0 } : this.#floor };

@@ -19,8 +19,8 @@ export class BucketTags {
   readonly #tags = new Map<string, number>();
   readonly #names = new Map<number, string>();
   /**
-   * The tags whose mapping to a bucket may not be on disk yet. Every record that is written with such a tag also writes
-   * the mapping.
+   * A tag is the small number that stands for a bucket in the store's index. These are the tags whose mapping to their
+   * bucket may not be on disk yet. Every record that is written with such a tag also writes the mapping.
    */
   readonly #unproven = new Set<number>();
   /**
@@ -58,8 +58,9 @@ export class BucketTags {
   }
 
   /**
-   * Returns the tag of the key's bucket, and assigns one if the bucket has none. The caller must write the result of
-   * {@link factFor} in the same batch as the key's record.
+   * Returns the tag of the key's bucket, the small number that stands for it in the store's index. Assigns one if the
+   * bucket has none. The caller must write the mapping from tag to bucket ({@link factFor}) in the same batch as the
+   * key's record.
    */
   tagFor(id: Uint8Array): number {
     const bucket = this.#buckets.countedAs(id);
@@ -91,8 +92,9 @@ export class BucketTags {
   }
 
   /**
-   * Returns a filter with which a scan skips the records of other buckets. Records with an unknown tag pass it, so the
-   * caller must still check each key's bucket.
+   * Returns a filter with which a scan skips the records that are not in one of these buckets. It judges by a record's
+   * tag, the number that stands for its bucket in the store's index. Records with an unknown tag pass it, so the caller
+   * must still check each key's bucket.
    */
   filterOf(buckets: ReadonlySet<string>): ScanFilter {
     return { tag: (tag) => !this.#names.has(tag) || buckets.has(this.#names.get(tag) as string) };
@@ -111,8 +113,8 @@ export class BucketTags {
   }
 
   /**
-   * Returns the metadata that maps the tag to its bucket, which must be written in the same batch as a record with that
-   * tag. Returns undefined if the mapping is already on disk.
+   * Returns the metadata write that says which bucket the number `tag` stands for in the store's index. It must be in
+   * the same batch as a record with that tag. Returns undefined if this mapping is already on disk.
    */
   factFor(tag: number): MetaWrite | undefined {
     if (!this.#unproven.has(tag)) return undefined;

@@ -5,11 +5,20 @@
 import { Reader, type Writer } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
 
-/** The length in bytes of the shortest match with the base that is searched for. */
+/**
+ * A delta describes a byte string by the ranges that it shares with another one, the *base*. Shared ranges are found by
+ * comparing blocks of this many bytes, so shorter ones are missed.
+ */
 const BLOCK = 16;
-/** The most blocks of the base that are indexed. This limits the size of the index, and the time to build it. */
+/**
+ * To compute a delta, blocks of the byte string that it refers to (the *base*) are put into a hash table. At most this
+ * many are, which limits the size of that table and the time to build it.
+ */
 const BLOCKS_MAX = 2 ** 19;
-/** If a block is not in the index, the base is searched for it up to this many bytes around the expected offset. */
+/**
+ * A delta copies blocks from another byte string, the *base*. If the hash table of the base's blocks does not find a
+ * block, the base is searched for it up to this many bytes around the offset at which it is expected.
+ */
 const NEAR = 48;
 /**
  * The elements of a list resemble each other, so the search may keep matching the target with the wrong elements of the
@@ -33,8 +42,9 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
   for (let at = 0; at + BLOCK <= target.length;) {
     const found = finder.find(words, at, at + shift, at - done);
     if (found < 0) {
-      // The longer no match is found, the larger the steps get. They are always odd, so that the search still lands on
-      // the start of an indexed block.
+      // The bytes at `at` were not found in the base, so move on. The step grows with the distance from the last match,
+      // to get through new data quickly. It is always odd, so that the search still reaches offsets that line up with
+      // the blocks of the base that are in the hash table.
       at += 1 + 2 * ((at - done) >>> 9);
       continue;
     }
@@ -68,8 +78,9 @@ class Finder {
   }
 
   /**
-   * Returns the offset in the base of the block that `target` has at `at`, or -1. `expected` is the likeliest offset,
-   * and `missed` is the number of bytes since the last match.
+   * Searches the *base*, the byte string that a delta copies from, for the `BLOCK` bytes that `target` has at `at`.
+   * Returns their offset in the base, or -1. `expected` is the likeliest offset, and `missed` is the number of bytes of
+   * `target` since the last match.
    */
   find(target: DataView, at: number, expected: number, missed: number): number {
     const place = this.#index[hashAt(target, at) & (this.#index.length - 1)] as number;
@@ -83,8 +94,9 @@ class Finder {
   }
 
   /**
-   * Finds the first block of `target` from `from` on that is in the index, and returns its offset in the base minus its
-   * offset in `target`.
+   * Looks ahead in `target`, from the offset `from`, for the first block of bytes that is also in the hash table of the
+   * *base*, the byte string that a delta copies from. Returns that block's offset in the base minus its offset in
+   * `target`, or undefined if there is none within `AHEAD` bytes.
    */
   shiftAhead(target: DataView, from: number): number | undefined {
     for (let at = from; at < from + AHEAD && at + BLOCK <= target.byteLength; at++) {

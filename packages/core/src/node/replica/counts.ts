@@ -1,6 +1,6 @@
 /**
- * Counts the records of one partition by bucket. A bucket is counted separately for each kind of key, under the name
- * that `countedAs` gives.
+ * Counts the records of one partition by bucket. Within a bucket, each kind of key (eventually or strongly consistent,
+ * with or without a sort key) is counted separately, under the name that `countedAs` gives.
  */
 
 /**

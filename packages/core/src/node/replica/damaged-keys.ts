@@ -8,7 +8,10 @@ const KEYS_MAX = 65_536;
 const NOT_YET = Number.POSITIVE_INFINITY;
 
 export class DamagedKeys {
-  /** For each damaged key, by hash, the value of `now` just after its record was rewritten, or `NOT_YET`. */
+  /**
+   * For each key whose record was found damaged, by hash, when that record was rewritten, as a value of the logical
+   * clock `now`. `NOT_YET` if it is still damaged.
+   */
   readonly #writtenAt = new Map<bigint, number>();
   /**
    * A logical clock that advances whenever a damaged record is rewritten. A scan notes its value at the start, so that

@@ -1,7 +1,7 @@
 /**
- * Decides which versions were deleted along with a bucket: the versions of its keys with a timestamp up to that of the
- * deletion, and the documents about the bucket in the system bucket. A replica neither returns nor stores such
- * versions, whichever member sends them (I233).
+ * Decides which versions were deleted along with a bucket. These are the versions of its keys with a timestamp up to
+ * that of the deletion, and the data about that bucket that nodes keep in their internal system bucket. A replica
+ * neither returns nor stores such versions, whichever member sends them (I233).
  */
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { BucketNames, isRegister, type KeyId } from "../../base/key-id.js";
@@ -15,8 +15,8 @@ export interface Deletions {
   /** The timestamp of the bucket's last deletion. Its versions with a timestamp up to this one are deleted. */
   deletedAt(bucket: string): Stamp;
   /**
-   * The highest timestamp up to which a bucket's deletion may cover versions of this key. Later versions are not
-   * deleted.
+   * An upper bound on the timestamps of this key's versions that count as deleted because a bucket was deleted. Later
+   * versions are not affected by any such deletion.
    */
   floorOf(id: Uint8Array): Stamp;
   /**
@@ -40,7 +40,10 @@ export class DeletedBuckets {
     this.#names = new BucketNames(states.primitives);
   }
 
-  /** Whether this node's record of the key may contain deleted versions. */
+  /**
+   * Whether this node's record of the key may still contain versions that were deleted along with a bucket, because the
+   * background removal of that bucket's data has not finished.
+   */
   isUnswept(id: Uint8Array): boolean {
     if (this.unswept.size === 0) return false;
     const bucket = this.#names.of(id);

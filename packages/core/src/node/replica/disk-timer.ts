@@ -18,8 +18,8 @@ export class DiskTimer {
   constructor(private readonly clock: Pick<Clock, "monotonicMs">) {}
 
   /**
-   * The disk's current latency: the fading duration of the last timed operation, or the time that the running one has
-   * taken so far, whichever is longer.
+   * The disk's current latency in milliseconds. It is the duration of the last timed operation, halved for every
+   * `HALF_LIFE_MS` since that ended, or the time that the running operation has taken so far, whichever is longer.
    */
   get delayMs(): number {
     const nowMs = this.clock.monotonicMs();

@@ -12,11 +12,12 @@ export type EnteredRecord = Pick<LocalRecord, "body" | "reaped" | "unlisted" | "
 
 export interface EntriesToKeep {
   /**
-   * Returns the entries to add to and remove from the sorted index when a key's record changes. Returns undefined if
-   * there are none, as with most overwrites. `before` is undefined if no record could be read.
+   * Returns the entries to add to and remove from the sorted index when a key's record changes from `before` to
+   * `after`. Returns undefined if there are none, as with most overwrites. `before` is undefined if no record could be
+   * read.
    *
-   * `isAlike` is true if both records are known to have a single value that never expires. Only the entries of
-   * secondary indexes can then differ.
+   * `isAlike` is true if both records are known to have a single value that never expires. The entries that track
+   * expiries, tombstones and conflicts are then the same, and only those of secondary indexes can differ.
    */
   changes(
     key: KeyId,

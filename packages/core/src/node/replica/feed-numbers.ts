@@ -9,7 +9,9 @@ import type { LinkFacts } from "../membership/link-facts.js";
 
 export class FeedNumbers {
   readonly #names: BucketNames;
-  /** The last sequence number that was assigned. */
+  /**
+   * The last sequence number that was assigned in this node's change feed, from which linked sites learn of its writes.
+   */
   end: FeedNumber;
   /**
    * When this node last removed a record from its change feed other than by reaping, for example after the partition

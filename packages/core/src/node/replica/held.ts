@@ -7,8 +7,8 @@ import type { Sibling } from "../../versions/sibling.js";
 
 /**
  * The result of reading a key on this replica. `unknown` means that the replica may lack writes, because the record is
- * damaged or because the partition has not been merged from every other owner yet. The versions in `record` are then
- * still valid, but a missing record does not prove that the key is absent (I17).
+ * damaged or because it is still fetching the partition from the other owners. The versions in `record` are then still
+ * valid, but a missing record does not prove that the key is absent (I17).
  */
 export type Held =
   | { readonly kind: "state"; readonly record: LocalRecord }
@@ -30,16 +30,19 @@ export interface Change extends Omit<LocalRecord, "digest"> {
    */
   readonly merged?: readonly { readonly body: Uint8Array; readonly state: KeyState }[] | undefined;
   /**
-   * A register's state that has arrived but is not stored, because its ballot is no higher than that of the stored
-   * state. Its deduplication records must still reach the journal.
+   * A register's state that another node has sent, but that is not stored, because its ballot is no higher than that of
+   * this node's state. Its deduplication records must still reach the journal.
    */
   readonly outranked?: Uint8Array | undefined;
   /**
-   * Gives the record a new number in the change feed although its state is unchanged, so that it is offered to linked
-   * sites again.
+   * Moves the key to the end of this node's change feed although its state is unchanged, so that it is replicated to
+   * linked sites again.
    */
   readonly isOfferedAgain?: boolean;
-  /** The writes in this change that may have dropped conflicting values. Such values are saved in the key's history. */
+  /**
+   * The writes in this change that may have dropped conflicting values, for example by resolving a conflict. This node
+   * saves the dropped values separately, so that a person can view and restore them (overwritten-values.ts).
+   */
   readonly discardings?: readonly Discarding[] | undefined;
   readonly meta?: readonly MetaWrite[];
 }

@@ -29,7 +29,8 @@ export interface PastOf {
 }
 
 /**
- * How the made-up id of a request for earlier values begins. The parser relies on both prefixes having the same length.
+ * A member asks another for a key's overwritten or discarded values by reading a made-up key, whose id begins with one
+ * of these prefixes. The parser relies on both prefixes having the same length.
  */
 const PREFIXES = { overwritten: `${SYSTEM_BUCKET}/overwritten/`, discarded: `${SYSTEM_BUCKET}/discardedby/` };
 const HASH_DIGITS = 16;

@@ -6,16 +6,18 @@ import type { StateSummary } from "./partition-stats.js";
 
 /**
  * The digest that represents a record in the Merkle tree and in the store's index. A tombstone that is about to be
- * removed has none.
+ * removed from all replicas (`reaped`) has none, so that anti-entropy treats it like an absent key.
  */
 export function treeDigest(record: LocalRecord): bigint {
   return record.reaped === true ? NO_DIGEST : record.digest;
 }
 
 /**
- * Returns the small number (`mark`) that the store's index keeps for a record. It is the number of values, or MARK_MAX
- * if a value expires, a value is concurrent with a delete, or a register has unfinished work. The key counts only check
- * whether it is 0, which means a tombstone.
+ * Returns the small number (`mark`) that the store's index keeps for a record, so that keys can be counted without
+ * being read. Counting only checks whether it is 0, which means a tombstone.
+ *
+ * It is the number of the record's values. It is `MARK_MAX` if a value expires, if a value is concurrent with a delete,
+ * or if the record is a register with a pending transaction or with changes that are not in its stream yet.
  */
 export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
   return expiries.length > 0 || needsUpkeep === true || versions.length > valued

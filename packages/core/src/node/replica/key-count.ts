@@ -81,8 +81,9 @@ export class KeyCount {
     for (let step; (step = yield* walk.next());) {
       const { next, damage } = step;
       if (damage.damaged > (damage.hashes?.length ?? 0)) onUnreadable(partition);
-      // Records without a known tag are read by their hash, which also finds any other key with that hash. Such a key
-      // must not be counted twice.
+      // `unnamed` has the hashes of records whose bucket the store's index does not tell, so they must be read. Reading
+      // by hash also finds any other key with the same hash. Such a key is first taken out of `found`, so that it is
+      // not counted twice.
       if (unnamed.size > 0) found = found.filter(({ hash }) => !unnamed.has(hash));
       for (const hash of unnamed) yield* wait((done) => replica.scan(partition, hash, hash, take, done));
       stats.endStep(partition, found, next, damage.damaged > 0);

@@ -19,9 +19,9 @@ import type { States } from "./states.js";
 
 const NO_ADDITIONS: readonly Addition[] = [];
 /**
- * Limits the cost of checking whether receipts are already in the journal, since each lookup may read all receipts of a
- * large state. Once the lookups for one change have returned this many receipts, the remaining ones are added
- * unchecked.
+ * Before a deduplication record moves from a key's state to the journal, a lookup checks whether it is already there.
+ * Each lookup may read as many deduplication records as a large state has. So once the lookups for one change of a key
+ * have returned this many, its remaining records are added unchecked.
  */
 const SEARCHED_MAX = 1_024;
 
@@ -65,8 +65,8 @@ export class LeavingReceipts {
         ];
     if (receipts.length === 0) return NO_ADDITIONS;
     if (journal.records.hasRoom) return this.#addNew(volume, key, receipts);
-    // The disk is full, so the receipts are recorded as lost. Deleting a table is how an operator frees space, and must
-    // not need any.
+    // The disk is full, so the deleted table's deduplication records are not saved, and the journal only notes that
+    // some were lost. Deleting a table is how an operator frees space, so it must not need any.
     journal.loseForSpace(volume);
     return NO_ADDITIONS;
   }
@@ -76,8 +76,9 @@ export class LeavingReceipts {
   }
 
   /**
-   * Returns the journal writes for any change of a key's state. They include the receipts of arriving states that were
-   * merged away and never stored.
+   * Returns the writes that add to the journal the deduplication records that a change removes from a key's state.
+   * These include the deduplication records of states that other nodes have sent, if the result of the merge does not
+   * keep them.
    */
   of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [], outranked }: Change): readonly Addition[] {
     if (isRegisterBody(body)) {

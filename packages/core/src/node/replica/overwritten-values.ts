@@ -46,8 +46,9 @@ export interface OverwrittenOptions {
 const TAGS: Readonly<Record<PastKind, number>> = { overwritten: 1, discarded: 2 };
 const KIB = 1_024;
 /**
- * Saved values are stored under the first partition number that the ring does not use. The store has 16 bits for that
- * number, so a ring with more partitions than this leaves none, and no values are saved.
+ * Overwritten values are saved in an extra partition of the store, with the first number that the ring does not use.
+ * The store has 16 bits for a partition's number. So a ring with more partitions than this leaves none free, and no
+ * values are saved.
  */
 const PARTITIONS_MAX = limits.partitionsMax - 1;
 /** How often saved values are checked for their age. `REMOVE_AT_ONCE` limits how many are removed in one batch. */
@@ -124,8 +125,9 @@ export class OverwrittenValues {
   }
 
   /**
-   * Returns the writes that save a key's only version, for the batch that overwrites it. `record` is the key's record
-   * before that batch. The result is empty if the value need not be saved, and is valid only until the next call.
+   * Returns the writes that save a copy of a key's only version before it is overwritten, so that a person can restore
+   * it. They belong in the batch that overwrites it, and `record` is the key's record before that batch. The result is
+   * empty if this node need not save the value, and is valid only until the next call.
    */
   keep(key: KeyId, record: Uint8Array): readonly RecordWrite[] {
     const { modeOf, placements } = this.#options;
@@ -178,9 +180,9 @@ export class OverwrittenValues {
   }
 
   /**
-   * Finds the conflicting values that a write has discarded. `done` gets nothing if there are none. Otherwise it gets
-   * one version, which has the write's dot and contains the discarded values. That version expires when the document
-   * would have.
+   * Finds the conflicting values that a write of a document has dropped, so that they can be saved for a person to
+   * restore. `done` gets an empty list if there are none. Otherwise it gets one made-up version, which has the write's
+   * dot and contains the dropped values. That version expires when the document would have.
    */
   #search(discarding: Discarding, done: (discards: readonly Sibling[]) => void): void {
     const { by, before } = discarding;
@@ -222,7 +224,7 @@ export class OverwrittenValues {
       try {
         versions.push(...this.#versionsIn(past, value.slice(), nowMs));
       } catch (error) {
-        // A damaged value is skipped. It is not reported for repair, because saved values are not replicated.
+        // A saved value that is damaged is skipped. It cannot be repaired, because no other node has a copy of it.
         if (!(error instanceof MalformedError)) throw error;
       }
       return true;
@@ -231,8 +233,8 @@ export class OverwrittenValues {
   }
 
   #write({ hash: keyHash, id }: KeyId, record: Uint8Array, kind: PastKind = "overwritten"): readonly RecordWrite[] {
-    // Saved values take at most half of the free space. Otherwise they could make a full disk refuse a delete, or fill
-    // the space that the delete frees.
+    // The saved copies of overwritten values take at most half of the disk's free space. Otherwise they could make a
+    // full disk refuse a delete, or fill the space that the delete frees.
     if (this.#options.storage.hasRoom?.(record.length + (this.#list.kiB * KIB) / 2) === false) return NOTHING;
     const hash = storedHash(keyHash);
     const partition = this.#partition;
@@ -262,8 +264,9 @@ export class OverwrittenValues {
   }
 
   /**
-   * Decodes the versions in a saved value. Returns none if the value is of another kind, is too old, or belongs to
-   * another key with the same hash.
+   * Decodes the earlier versions of a key that this node has saved in `value`. Returns none if they are too old, if
+   * they belong to another key with the same hash, or if they are not of the requested `kind`: either overwritten under
+   * last-write-wins, or discarded from a conflict.
    *
    * @throws MalformedError
    */
@@ -279,7 +282,10 @@ export class OverwrittenValues {
     return body === undefined ? [] : states.live(states.decode(body), nowMs);
   }
 
-  /** Removes the values of deleted buckets. `done` gets false if that must be tried again. */
+  /**
+   * Removes the saved copies of overwritten and discarded values whose bucket has been deleted. `done` gets false if
+   * that must be tried again.
+   */
   removeDeleted(done: (isKept: boolean) => void): void {
     this.#scope.start(this.#removeDeleted(), done);
   }
@@ -371,9 +377,9 @@ function copied(discarding: Discarding): Discarding {
 }
 
 /**
- * Returns the hash under which a key's saved values are stored: the key's hash with its halves swapped. The store's
- * index needs evenly spread hashes. The upper bits of the original hashes are not evenly spread, because they are the
- * numbers of the few partitions whose writes this node coordinates.
+ * Returns the hash under which the saved copies of a key's overwritten values are stored: the key's hash with its
+ * halves swapped. The store's index needs evenly spread hashes. The upper bits of a key's hash are its partition, and
+ * are not evenly spread here, because this node saves values only for its own few partitions.
  */
 function storedHash(keyHash: bigint): bigint {
   return joined(low32(keyHash), high32(keyHash));

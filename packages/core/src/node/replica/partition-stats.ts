@@ -64,7 +64,7 @@ class Tally extends Counts {
    * hashes.
    */
   readonly items = new Map<number, number>();
-  /** Whether the partition has damaged records. They are not counted, and may belong to any bucket. */
+  /** Whether the partition has damaged records. They are missing from these counts, and may belong to any bucket. */
   hasDamage = false;
 
   count(key: CountedKey | undefined, by: number): void {
@@ -117,7 +117,10 @@ export class PartitionStats {
     return this.#tallies.has(partition) && this.ofEntries.isWhole();
   }
 
-  /** False if the partition is known to contain no record of these buckets. */
+  /**
+   * Whether the partition may contain a record of one of these buckets. False only if its counts are complete and show
+   * none.
+   */
   mayHave(partition: number, buckets: ReadonlySet<string>): boolean {
     const tally = this.#counting.has(partition) ? undefined : this.#tallies.get(partition);
     if (tally === undefined || tally.hasDamage) return true;
@@ -189,7 +192,10 @@ export class PartitionStats {
     return totals;
   }
 
-  /** Whether a bucket that is neither ordered nor consistent has a key with a value here. */
+  /**
+   * Whether this node has a key of the bucket with an unexpired value. Only plain keys count: those that have no sort
+   * key and are not strongly consistent.
+   */
   hasLiveKeys(bucket: string): boolean {
     if (this.hidden.has(bucket)) return false;
     for (const [partition, { buckets }] of this.#tallies) {
@@ -200,9 +206,11 @@ export class PartitionStats {
   }
 
   /**
-   * Returns the `count` blocks of hashes that have the most items, the fullest first. A block consists of the hashes
-   * with the same first 16 bits, so all items of one key are in the same block (`hashesBeside`). `hash` is the block's
-   * first hash.
+   * Helps to find the keys of ordered buckets that have the most items (records with the same key and different sort
+   * keys). Items are counted in *blocks* of hashes with the same first 16 bits, and all items of one key are in the
+   * same block (`hashesBeside`).
+   *
+   * Returns the `count` blocks with the most items, the fullest first. `hash` is a block's first hash.
    */
   fullestBlocks(owned: (partition: number) => boolean, count: number): { hash: bigint; items: number }[] {
     let fullest: [block: number, items: number][] = [];
@@ -277,7 +285,10 @@ export class PartitionStats {
     return totals;
   }
 
-  /** The owned partitions with keys in them. Whether there are keys is asked first, since that costs less. */
+  /**
+   * Yields the partitions that have keys and for which `owned` returns true, each with its counts. Emptiness is checked
+   * first, since that is cheaper than calling `owned`.
+   */
   *#owned(owned: Owned): Iterable<readonly [number, Tally]> {
     for (const entry of this.#tallies) if (entry[1].buckets.size > 0 && owned(entry[0])) yield entry;
   }

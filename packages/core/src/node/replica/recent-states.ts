@@ -14,7 +14,9 @@ import { applyDeltas, writeDelta } from "./byte-deltas.js";
 
 /** A state that was replaced. */
 export interface RecentState {
-  /** A possibly reduced form of the state, of which only the version vector and the dots are valid. */
+  /**
+   * The replaced state, possibly without its values. Only its version vector and the dots of its versions may be used.
+   */
   readonly outline: KeyState;
   /**
    * Returns a copy of the full state. Returns undefined if the state is stored as a delta against a later state that
@@ -24,16 +26,17 @@ export interface RecentState {
 }
 
 /**
- * States up to this size are kept whole. A larger one is kept as the byte `AS_DELTA`, its hash, its vector and dots,
- * and a delta against the state that replaced it.
+ * A replaced state of up to this many bytes is cached as it is. A larger one is cached as its difference from the state
+ * that replaced it. That form consists of the marker byte `AS_DELTA`, a hash of the state's bytes, its version vector
+ * and dots, and the binary delta.
  */
 const WHOLE_BYTES_MAX = 4096;
 const AS_DELTA = 0;
 const NO_VALUE = new Uint8Array();
 
 /**
- * The offsets in an entry's header: the low 32 bits of the key's hash, the length of the state, and the position of the
- * previous entry in the same hash slot. The state follows the header.
+ * Each cached state is preceded by a header, and these are the offsets of its fields: the low 32 bits of the key's
+ * hash, the length of the state, and the position of the previous cached state in the same slot of the hash table.
  */
 const TAG_AT = 0;
 const LENGTH_AT = 4;
@@ -69,7 +72,8 @@ export class RecentStates {
   replaced(hash: bigint, before: Uint8Array, after: Uint8Array): void {
     const { EXTENDED } = stateLayout.FORMAT;
     if (after[0] !== EXTENDED && before[0] !== EXTENDED) return;
-    // A state without change records may never be added to this cache, so it must not be the base of a delta.
+    // `before` can be cached as a delta only if `after` is cached too when it is replaced in turn, since the delta is
+    // useless without it. That is not certain if `after` has no change records, so `before` is then cached in full.
     const isWhole = before.length <= WHOLE_BYTES_MAX || after[0] !== EXTENDED;
     const kept = (isWhole ? undefined : this.#asDelta(hash, before, after)) ?? before;
     if (HEADER_BYTES + kept.length >= this.bytesMax) return;
@@ -85,10 +89,11 @@ export class RecentStates {
 
   /**
    * Yields the key's recently replaced states, the newest first. Each is valid only until the next one is taken.
-   * `stored` returns the key's current state on this node, which is the base of the newest delta.
+   * `stored` returns the key's current state on this node. It is needed because a large state is cached only as its
+   * difference from the state that replaced it.
    *
-   * States of other keys with a similar hash may be among them. That is harmless, because no context of this key covers
-   * their dots.
+   * States of other keys with a similar hash may be among the results. That is harmless: the caller looks for the state
+   * that a client's context covers, and no context of this key covers their dots.
    */
   *of(hash: bigint, stored: () => Uint8Array | undefined): Iterable<RecentState> {
     const { text } = this.primitives;
@@ -119,8 +124,8 @@ export class RecentStates {
   }
 
   /**
-   * Encodes the state `before` as a delta against `after`. Returns undefined if that would save less than a quarter of
-   * its size.
+   * Encodes the replaced state `before` as its binary difference from its successor `after`, to save memory in the
+   * cache. Returns undefined if that would save less than a quarter of its size.
    */
   #asDelta(hash: bigint, before: Uint8Array, after: Uint8Array): Uint8Array | undefined {
     const { text } = this.primitives;
@@ -158,8 +163,8 @@ export class RecentStates {
   }
 
   /**
-   * Allocates room for an entry, and returns its position. An entry never wraps around the end of the buffer. The
-   * buffer grows on demand, up to `bytesMax`.
+   * Allocates room for one state in the cache's ring buffer, and returns its position, which counts all bytes ever
+   * allocated. The room never wraps around the end of the buffer. The buffer grows on demand, up to `bytesMax`.
    */
   #take(bytes: number): number {
     const size = this.bytesMax;

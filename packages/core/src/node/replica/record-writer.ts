@@ -111,7 +111,8 @@ export class RecordWriter {
     const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.outlineOfOne(body);
-    // `before` points into the store's memory, so everything must be read from it before the store is used again.
+    // The previous record `before` points into the store's memory, which the store's next operation may overwrite. So
+    // everything must be read from it first.
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
@@ -172,11 +173,12 @@ export class RecordWriter {
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && hasSameFlags(before, change) && number === before.number) {
-      // The record is unchanged, but may not be on disk yet. A batch without the record becomes durable only after all
-      // earlier batches, so `done` still waits for the record's fsync.
+      // The record is unchanged, but may not be on disk yet. Batches become durable in order, so even with a batch that
+      // lacks the record, `done` waits for the record's fsync.
       //
-      // `meta` may contain hints, and there can be one for every key. On a nearly full disk they therefore get the
-      // lower priority `tombstone`, and cannot use up the space that is reserved for cluster metadata.
+      // A nearly full disk reserves some space for cluster metadata, which `meta` could use by default. But `meta` may
+      // contain hints, and there can be one for every key. So it gets the lower priority `tombstone`, which a filling
+      // disk refuses first.
       const reserve = meta.some(({ value }) => value !== undefined) ? "tombstone" : undefined;
       storage.apply({ records: receipts.map(({ write }) => write), meta, reserve }, (error) => {
         for (const added of receipts) added.settle(error);
@@ -200,8 +202,9 @@ export class RecordWriter {
     let kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     if (change.discardings !== undefined) kept = overwritten.keepDiscarded(key, change.discardings);
     const entries = this.#options.entries.changes(key, before, record);
-    // "Emptying" drops the bytes of an expired value to free space. Watchers see no difference, so they are not
-    // notified. A full disk must accept the write, whether this node has emptied the value or has received the result.
+    // *Emptying* drops the bytes of an expired value from a record, to free space. Readers see no difference, so
+    // clients that watch the key are not notified. A full disk must accept such a write, whether this node has emptied
+    // the value itself or has received the resulting state from another node.
     const isEmptying =
       isReplaced &&
       change.state?.siblings.some(isEmptied) === true &&
@@ -234,7 +237,8 @@ export class RecordWriter {
     const entries = this.#options.entries.changes(key, before, undefined);
     stats.changed(key, before && states.outline(before.body), undefined);
     const receipts = this.#leaving.ofDeleted(key, before?.body);
-    // The deduplication records get no access to the reserve of a full disk, because removals need that space.
+    // The removed record's deduplication records go to the journal. They may not use the space that a full disk holds
+    // in reserve, because removals need that space.
     const kept = receipts.map(({ write }) => ({ ...write, reserve: undefined }));
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }, ...kept], entries, meta }, (error) => {
       for (const added of receipts) added.settle(error);
@@ -271,8 +275,9 @@ export class RecordWriter {
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
-    // A full disk must still accept deletes, so two kinds of write may use its reserve: a state without a value, and
-    // the register with a table's definition, which DeleteTable changes (I488).
+    // A full disk must still accept deletes, so two kinds of write may use the space that it holds in reserve. One is a
+    // state without a value. The other is the register with a DynamoDB table's definition, because deleting the table
+    // changes that register (I488).
     const mark = markOf(summary);
     const reserve = summary.valued === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
     const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
@@ -293,16 +298,18 @@ export class RecordWriter {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
     this.rollbacks++;
-    // The disk was full, so the store has rolled back to the earlier record. Other members may already have received a
-    // dot from the lost write. This node no longer knows that dot, and its actors could create it again (I5).
+    // The disk was full, so the store has rolled back to the key's earlier record. Other members may already have
+    // received the dot of the lost write. This node no longer knows that dot and could create it again, so it stops
+    // using all its existing actors (I5).
     actors.retireAll();
     trees.doubt(key.partition);
     onFull(key.partition);
   }
 
   /**
-   * Updates the Merkle tree. Must be called before the batch is applied: if the store refuses the batch immediately,
-   * the tree must already contain the change that is then undone.
+   * Updates the partition's Merkle tree for a record that gets the new `digest`. Must be called before the record's
+   * batch is applied. A full disk may refuse the batch synchronously, and the tree is then discarded because it
+   * contains a change that did not happen. This update must not come after that.
    */
   #tellTree(key: KeyId, held: Held, digest: bigint): void {
     const { trees } = this.#options;

@@ -51,8 +51,9 @@ export class Replica {
   /** For each key that is being changed, by hash, the queue of further changes that wait for that change to end. */
   readonly #busy = new BusyKeys<Turn[]>();
   /**
-   * The queues whose current change `#nextTurn` has started with a call that has not returned yet. A change that ends
-   * synchronously removes its queue from this set, which tells the loop in `#nextTurn` to start the next change.
+   * The changes of a key wait in a queue, and a loop in `#nextTurn` starts one after the other. This set has the queues
+   * for which that loop is in the middle of starting a change. A change that ends synchronously removes its queue from
+   * the set, which tells the loop to go on with the next change. That avoids recursion.
    */
   readonly #isPassing = new Set<Turn[]>();
   readonly #damaged = new DamagedKeys();
@@ -67,7 +68,8 @@ export class Replica {
   readonly recent: RecentStates;
   damagedRecords = 0;
   /**
-   * Called with the merged state whenever a state from another node was merged with a stored one on the general path.
+   * Called with the result whenever a key's state from another node was decoded and merged with the stored one. The
+   * fast path, which merges without decoding, does not call it.
    */
   onJoined: ((key: KeyId, state: KeyState) => void) | undefined;
 
@@ -135,7 +137,8 @@ export class Replica {
 
   /**
    * Wraps `done`, the completion callback of a scan, so that the records that the scan could not read are reported as
-   * damaged. Call this when the scan begins: a record that is rewritten during the scan is then not reported again.
+   * damaged. Call this when the scan begins. That moment is remembered, so that damage is not reported again if its
+   * record was rewritten, and so repaired, while the scan was running.
    */
   reporting<Result extends Scanned>(partition: number, done: (result: Result) => void): (result: Result) => void {
     const began = this.#damaged.now;
@@ -238,17 +241,18 @@ export class Replica {
   }
 
   /**
-   * Whether the other site needs this node's state again: that site has sent an older state, and the state here is one
-   * that gets garbage-collected, such as a tombstone. The site may have collected the tombstone already, and then got
-   * the older value back when it was linked with `--merge`.
+   * Whether a linked site has missed this node's state of a key, which must then be sent to it again. That is assumed
+   * if the site has sent a different state (`arrived`), while the state here is one that is eventually
+   * garbage-collected, such as a tombstone. The site may have removed its own copy of the tombstone, and got the older
+   * value back later, when it was linked with the option `--merge`.
    */
   #isMissed(held: Uint8Array, arrived: Parsed): boolean {
     return !equalBytes(held, arrived.body) && this.#options.states.reapableFromMs(held) !== Infinity;
   }
 
   /**
-   * Tries to merge and store the state without decoding it (fast-merge.ts). Returns false if the general path must do
-   * the merge.
+   * Tries to merge a state that another node has sent, and to store the result, without decoding either state
+   * (fast-merge.ts). Returns false if that is not possible, and the caller must decode and merge them.
    */
   #mergeAtOnce(key: KeyId, { body }: Parsed, done: (status: StoredStatus) => void): boolean {
     const record = this.#options.hasFastPath ? this.glance(key) : undefined;
@@ -268,8 +272,9 @@ export class Replica {
     const merged = states.join(key, mine, arrived, modeOf(key.id));
     this.onJoined?.(key, merged.state);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
-    // A tombstone that is flagged `reaped` (about to be removed) keeps the flag only if the sender has the same state.
-    // A sender with an older state still needs the tombstone, and the flag would hide it from reads and repair.
+    // A tombstone that is flagged `reaped` is about to be removed, and is hidden from reads and repair. It keeps the
+    // flag only if the node that sent `arrived` has exactly the same state. A sender with an older state still needs
+    // the tombstone, and could not get it while it is hidden.
     const reaped = record.reaped === true && merged.body === record.body && equalBytes(arrived.body, record.body);
     return { body: merged.body, state: merged.state, merged: [mine, arrived], incomplete, lifetime, reaped };
   }
@@ -302,9 +307,9 @@ export class Replica {
   }
 
   /**
-   * Reports a damaged record through `onDamage`, but only once, because each report retires all of this node's actors.
-   * A scan reports only the key's hash. If a read later finds the same damage, `onDoubtful` passes on the key's id,
-   * which the repair needs.
+   * Reports a damaged record through `onDamage`, but only once, because each report makes this node stop using all its
+   * existing actors. If a scan has found the damage, the report has only the key's hash. When a read later finds the
+   * same damage, `onDoubtful` passes on the key's id, which the record's repair needs.
    */
   #foundDamage(key: KeyId, began = this.#damaged.now): void {
     const damage = this.#damaged.found(key.hash, began);
@@ -317,9 +322,9 @@ export class Replica {
   #nextTurn(hash: bigint): void {
     const waiting = this.#busy.get(hash);
     assert(waiting !== undefined, "changes of one key run one after the other");
-    // If the change that has just ended was started by the loop below and has ended synchronously, return to that loop,
-    // which starts the next change. Starting it here would nest the calls, and thousands of queued changes would
-    // overflow the stack.
+    // The loop below starts the key's queued changes. If the change that has just ended was started there and has ended
+    // synchronously, return to that loop, which goes on with the next change. Starting it from here would nest the
+    // calls, and thousands of queued changes would overflow the stack.
     if (this.#isPassing.size > 0 && this.#isPassing.delete(waiting)) return;
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       this.#isPassing.add(waiting);

@@ -37,12 +37,12 @@ export function scanStep<T extends Visited>(
 }
 
 export interface ScanPace {
-  /** The most records in one step. For a scan of an index, the most entries. */
+  /** The most records that one step of a background scan visits. For a scan of an index, the most index entries. */
   readonly records: number;
   readonly bytes: number;
   /**
-   * The pause after each step that has found something. If it is not set, small steps follow each other without a
-   * pause.
+   * How long a background scan pauses after each step that has found a record. If this is not set, small steps follow
+   * each other without a pause.
    */
   readonly pauseMs?: number;
 }

@@ -5,7 +5,10 @@
  */
 import { high32, low32 } from "../../base/bytes.js";
 
-/** The longest context that is cached. Longer ones are rare. */
+/**
+ * The size limit for a signed causal context in this cache. Longer contexts are rare, and are signed anew for each
+ * read.
+ */
 const CONTEXT_BYTES_MAX = 79;
 /**
  * A slot of the cache holds the key's hash (8 bytes), the state's digest (8 bytes), the context's length (0 if the slot

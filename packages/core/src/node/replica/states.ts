@@ -102,8 +102,8 @@ export class States {
      */
     readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
     /**
-     * Returns the time from which concurrent edits of a document expire together, and no longer each by itself. See
-     * {@link withSharedExpiry}.
+     * Concurrent edits of a document all expire at the latest of their expiry times. Returns the time from which that
+     * rule applies in this cluster. Before it, each edit expired at its own time. See {@link withSharedExpiry}.
      */
     readonly sharedFromMs: () => number = () => 0,
   ) {
@@ -217,7 +217,10 @@ export class States {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
   }
 
-  /** From when the record may be reaped, in milliseconds since the epoch. An expired register must be deleted first. */
+  /**
+   * The time from which a record with this state may be garbage-collected, in milliseconds since the epoch. Expiry
+   * alone is not enough for a register: it must first be deleted through consensus.
+   */
   reapableFromMs(body: Uint8Array): number {
     if (isRegisterBody(body)) return reapableAtMs(decodeRegister(this.primitives.text, body));
     return reapableFromMs(this.decode(body));
@@ -246,8 +249,9 @@ export class States {
   }
 
   /**
-   * Like {@link outline}, but also lists the conflicting versions, if there are any. Only then is the state decoded. A
-   * caller that has the decoded state passes it as `decoded`.
+   * Summarises a state for the key counts and the indexes. Unlike {@link outline}, which reads only the state's header,
+   * it also lists the conflicting versions, and decodes the state if it may have any. A caller that has the decoded
+   * state passes it as `decoded`.
    */
   summary(id: Uint8Array, body: Uint8Array, decoded?: KeyState): StateSummary {
     const outline = this.outline(body);
@@ -297,7 +301,10 @@ export class States {
     });
   }
 
-  /** Returns the signed causal context that a client gets for a read of this state. */
+  /**
+   * Returns the signed causal context that a client gets for a read of this state. `expired` is the number of expired
+   * versions that the read has left out.
+   */
   sealContextOf(key: KeyId, state: KeyState, expired = 0): Uint8Array {
     return this.sealContext(key, contextOf(state, expired));
   }
@@ -307,8 +314,9 @@ export class States {
   }
 
   /**
-   * Returns the signed causal context for a read of a plain state (a single version, in a form that the fast path can
-   * read), from a cache if possible. Returns undefined for any other state, and if the value has expired.
+   * Returns the signed causal context that a client gets for a read of this state, without decoding the state, and from
+   * a cache if possible. That works only for a state with a single version, in the simple encoding that the fast path
+   * can read. Returns undefined for any other state, and if the value has expired.
    */
   sealPlain(key: KeyId, { body, digest }: Copy, clock: Pick<Clock, "wallMs">): Uint8Array | undefined {
     const isExpiring = body[0] !== stateLayout.FORMAT.STAYING && body[2] !== 0;

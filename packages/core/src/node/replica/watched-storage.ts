@@ -64,15 +64,22 @@ export class WatchedStorage implements Storage {
   /** The number of batches that have been applied but are not durable yet. */
   #pending = 0;
   #pendingBytes = 0;
-  /** When a batch last became durable. If none has since, when the first of the pending ones was applied. */
+  /**
+   * When the disk last made progress, on the monotonic clock. That is when it last finished a batch, or when a batch
+   * was applied while no other was pending, whichever is later.
+   */
   #progressMs = 0;
-  /** The batch with the record of this node's start, for as long as a full disk has kept it from being stored. */
+  /**
+   * At each start, the node stores that start's number. If a full disk has refused that write, this is its batch, until
+   * a retry succeeds.
+   */
   #startRecord: Batch | undefined;
   #isRecordingStart = false;
   #hasFailed = false;
   /**
-   * True while the tasks that wait for `changed` are being woken, just before a batch is applied. What they pass to
-   * {@link applyBeside} at that moment joins the batch.
+   * The signal `changed` wakes its waiting tasks just before a batch of data is applied. This is true during that
+   * moment. A metadata record that such a task then passes to {@link applyBeside} joins the batch, and shares its
+   * fsync.
    */
   #isGathering = false;
   readonly #riders: Rider[] = [];
@@ -83,7 +90,7 @@ export class WatchedStorage implements Storage {
    */
   changes = 0;
   readonly changed = new Signal();
-  /** Called once when an fsync has failed, before the callback of its batch. */
+  /** Called once when an fsync has failed, before the writer of the affected batch learns of the failure. */
   onFailed: () => void = () => {};
   /** Called each time the disk becomes full. */
   onFull: () => void = () => {};
@@ -157,8 +164,9 @@ export class WatchedStorage implements Storage {
       return done("full");
     }
     if (!changesData(batch)) return this.#apply(batch, done);
-    // On a full disk, a batch counts as a change only once it has succeeded. Each change makes boot/ticks.ts write a
-    // record, and doing so for every refused batch would use up the disk's reserve.
+    // Each batch that counts as a change of data makes boot/ticks.ts write a small record, to track how far the data
+    // has advanced. On a full disk, a batch therefore counts only once it has succeeded. Writing that record for every
+    // refused batch would use up the space that is reserved for deletes.
     if (this.#isFull)
       return this.#apply(batch, (error) => {
         if (error === undefined) this.#changed();
@@ -299,9 +307,9 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * Tries again to store the record of this node's start. It is written twice, with an fsync each, because recovery
-   * discards a damaged last write. If the only copy were lost that way, the next start would reuse this start's number
-   * (see start/folder-boot.ts).
+   * Tries again to store the number of this start of the node, which a full disk has refused. The record is written
+   * twice, with an fsync each, because recovery discards the store's last write if it is damaged. If the only copy were
+   * lost that way, the next start would reuse this start's number (see start/folder-boot.ts).
    */
   #recordStart(): void {
     const batch = this.#startRecord;
@@ -346,8 +354,9 @@ export class WatchedStorage implements Storage {
 }
 
 /**
- * Whether the batch changes records or consensus promises. Other metadata does not count: each change makes other
- * members store metadata about it (boot/ticks.ts), so idle members would keep each other writing forever.
+ * Whether the batch counts as a change of this node's data: it writes or removes records, or stores a consensus
+ * promise. Other metadata does not count. After each change, a node has other members store metadata about how far its
+ * data has advanced (boot/ticks.ts). If that were a change too, idle members would keep each other writing forever.
  */
 function changesData({ records, drops, meta }: Batch): boolean {
   return Boolean(records?.length || drops?.length || meta?.some(({ name }) => name.startsWith(PROMISE_PREFIX)));

@@ -27,11 +27,14 @@ const PIECE_BYTES_MIN = 256;
 export class Budget {
   readonly pace = new Pace();
   readonly #waiting = new Map<BackgroundKind, Set<Piece>>(backgroundKinds.map((kind) => [kind, new Set()]));
-  /** The index in `backgroundKinds` of the queue that is served next. */
+  /**
+   * Each kind of background work has a queue, and the queues are served round-robin. This is the index in
+   * `backgroundKinds` of the kind that is served next.
+   */
   #turn = 0;
   /**
-   * How many bytes of background work may start now. A large piece of work can make this negative, and further work
-   * then waits until it is positive again.
+   * The balance of the rate limiter's token bucket: how many bytes of background work may start now. A large piece of
+   * work can make it negative, and further work then waits until it is positive again.
    */
   #bytes: number = limits.backgroundBurstBytes;
   #filledAtMs: number;

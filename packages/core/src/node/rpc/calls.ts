@@ -36,8 +36,9 @@ interface Pending {
 }
 
 /**
- * The kinds of request for which a client is waiting. If one of them is overdue, the member that it was sent to is
- * pinged, to find out whether it is slow. Background requests are not timed, because they may take long.
+ * The kinds of message that a node sends to another while a client is waiting for the result. If the reply to one of
+ * them is overdue, its receiver is pinged, to find out whether it is slow. The messages of background work are not
+ * timed, because they may take long.
  */
 const TIMED: ReadonlySet<Message["kind"]> = new Set([
   ...(["get", "put", "aliased-put", "limited-put", "run-function", "propose"] as const),
@@ -130,7 +131,8 @@ export class Calls {
    * it read. Later requests then count as `unsent`.
    */
   lost(address: Address, sent: boolean, lastRead?: number): void {
-    // Only the requests that are pending now: a callback may send a new one to the same address, over a new connection.
+    // Fail only the requests that are pending at this moment. One of their callbacks may send a new request to the same
+    // address, over a new connection, and that one must not be failed.
     for (const [requestId, { done, epoch }] of this.#pending.matching(({ callee }) => callee.address === address)) {
       if (this.#pending.take(requestId) === undefined) continue;
       const mayBeRead = sent && (lastRead === undefined || !isLaterRequest(requestId, lastRead));

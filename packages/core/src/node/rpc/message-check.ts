@@ -17,7 +17,10 @@ import { descriptors, type Message } from "../../wire/messages.js";
 export interface MessageCheckOptions {
   readonly primitives: Primitives;
   readonly partitions: number;
-  /** What is wrong with encoded assignments, or undefined. */
+  /**
+   * Validates the encoded assignments of partitions in another member's message. Returns what is wrong with them, or
+   * undefined if they are acceptable.
+   */
   readonly assignmentsProblem: (records: Uint8Array) => string | undefined;
 }
 

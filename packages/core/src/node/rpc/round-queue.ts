@@ -1,13 +1,17 @@
 /**
  * A queue for each key, in which operations on the key (*jobs*) wait to be run in batches (*rounds*). Only one round
- * runs for a key at a time, and jobs that arrive meanwhile share a later round.
+ * runs for a key at a time, and jobs that arrive meanwhile share a later round. So many concurrent operations on one
+ * key need only a few reads and writes.
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Clock } from "../../ports/clock.js";
 
-/** The queue of a key for which a round is running. `waiting` has the oldest job first. */
+/**
+ * The operations (jobs) that are waiting for a key while an earlier batch of its operations is running. `waiting` has
+ * the oldest job first.
+ */
 export interface KeyLine<Job> {
   readonly key: KeyId;
   waiting: Job[];
@@ -39,7 +43,7 @@ export class RoundQueue<Job extends { readonly isGivenUp: boolean }> {
     } else if (equalBytes(running.key.id, key.id)) {
       running.waiting.push(job);
     } else if (!job.isGivenUp) {
-      // Another key with the same hash is using the queue, so try again shortly.
+      // Queues are looked up by hash, and this one is in use by another key with the same hash. So try again shortly.
       this.clock.after(1, () => this.submit(key, job));
     }
     return running !== undefined;

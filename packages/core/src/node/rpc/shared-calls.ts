@@ -8,13 +8,16 @@ import type { Clock } from "../../ports/clock.js";
 import type { Message } from "../../wire/messages.js";
 import type { Callee, Calls, NoReply } from "./calls.js";
 
-/** Another replica of this node's partitions, with its cached address and liveness. */
+/**
+ * Another member that owns some of the same partitions as this node. Its address and liveness are cached here, so that
+ * requests on the fast path need not look them up.
+ */
 export class OtherOwner implements Callee {
   instance = 0;
   address = "";
   isAlive = false;
   checkedAtMs = -Infinity;
-  /** When this owner last confirmed that it has stored a write from this node, on the monotonic clock. */
+  /** When this other owner last acknowledged a write that this node had sent to it, on the monotonic clock. */
   confirmedAtMs = -Infinity;
   /**
    * An array that contains only this owner. It is kept here so that a request that asks a single owner need not
@@ -41,13 +44,13 @@ export interface Asker<Answer> {
   /** If this array exists, each shared call that includes this request is added to it, for the request's trace. */
   readonly calls?: SharedCall<Answer>[];
   /**
-   * Called once for each owner that was asked, with its response to this request. `answer` is undefined if no usable
-   * reply came.
+   * Called once for each owner that this request has asked, with the part of that owner's reply that concerns this
+   * request. `answer` is undefined if no usable reply came.
    */
   take(from: OtherOwner, answer: Answer | undefined, nowMs: number): void;
   /** Called when the shared message has been encoded, so that the request can release its bytes. */
   sent?(): void;
-  /** Called if an owner has not replied within `SLOW_MS`, which is enough for most replies. */
+  /** Called if an owner that this request has asked has not replied within `SLOW_MS`. Most replies arrive sooner. */
   slow?(nowMs: number): void;
   /** Called if an owner has not replied within `limits.fallbackAfterMs`, which is enough for any healthy node. */
   late(nowMs: number): void;
@@ -55,7 +58,10 @@ export interface Asker<Answer> {
 
 export class SharedCall<Answer, Item extends Asker<Answer> = Asker<Answer>> {
   readonly askers: Item[] = [];
-  /** The answers, in the order of `askers`; undefined until the owner has replied. */
+  /**
+   * The owner's response to each of the requests that share this message, in the order of `askers`. Undefined until the
+   * owner has replied.
+   */
   answers: readonly Answer[] | undefined;
   requestId = 0;
   /** The index of this call in `SharedCalls.#open`, the list of calls that are waiting for a reply. */
@@ -81,14 +87,14 @@ export interface SharedCallsOptions<Item, Answer> {
   readonly clock: Clock;
   readonly calls: Calls;
   readonly message: (askers: readonly Item[]) => Message;
-  /** The approximate size of one request's part of the message. */
+  /** Returns the approximate number of bytes that one request adds to a message that several requests share. */
   readonly bytesOf: (asker: Item) => number;
   /**
-   * Extracts the responses to the individual requests from a reply. Returns undefined if the reply is not of the
-   * expected kind.
+   * Splits the reply to a message that several requests have shared into one response for each. `askers` is the number
+   * of those requests. Returns undefined if the reply is not of the expected kind.
    */
   readonly answersIn: (reply: Message | NoReply, askers: number) => readonly Answer[] | undefined;
-  /** After this time without a reply, the call is given up. */
+  /** If an owner has not replied to a combined message after this time, the requests that share it stop waiting. */
   readonly patienceMs: number;
 }
 
@@ -100,10 +106,14 @@ const ASKERS_MAX = 256;
 const BYTES_MAX = 1024 * 1024;
 /** How often the timer checks for missing replies. */
 const TICK_MS = 25;
-/** After this time without a reply, the requests that share a message are told that its receiver is slow. */
+/**
+ * Several requests share one message to an owner. If it has no reply after this time, they are told that the owner is
+ * slow.
+ */
 const SLOW_MS = 50;
 /**
- * The timeout that is sent to the owner with each shared message. It is no shorter than this node waits for the reply.
+ * The timeout that is sent to an owner with each message that several requests share. It is at least as long as the
+ * time for which this node waits for the reply.
  */
 const DEADLINE_MS = 4 * limits.fallbackAfterMs;
 
@@ -112,16 +122,20 @@ const LOAD_OF_RANK = 1_000_000;
 /** The state of this node's shared calls to one owner. */
 interface Line<Answer, Item extends Asker<Answer>> {
   /**
-   * The call to which further requests are added. It is sent to the owner at the end of this turn of the event loop.
+   * The message to this owner that is being collected, and that further requests can still join. It is sent at the end
+   * of this turn of the event loop.
    */
   gathered: SharedCall<Answer, Item> | undefined;
-  /** The number of calls that the owner has not answered. */
+  /** The number of combined messages to this owner that have no reply yet. */
   unanswered: number;
 }
 
 export class SharedCalls<Item extends Asker<Answer>, Answer> {
   readonly #options: SharedCallsOptions<Item, Answer>;
-  /** The calls that will be sent at the end of this turn of the event loop. */
+  /**
+   * The messages to other owners that are being collected, each for several requests. They are sent at the end of this
+   * turn of the event loop.
+   */
   #gathered: SharedCall<Answer, Item>[] = [];
   /**
    * The state of the calls to each owner. Entries are never removed, to save memory: V8 keeps replacing the internal
@@ -142,9 +156,10 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
   }
 
   /**
-   * Returns a score for choosing among owners: those with a lower score are asked first. It is the number of
-   * outstanding calls to the owner, or -1 if a message to it is being collected, which a further request can share. An
-   * owner that is known to be late or slow scores higher than any that responds promptly.
+   * Returns a score for choosing which owners a read asks: those with a lower score are asked first. It is the number
+   * of messages to the owner that have no reply yet. It is -1 if a message to it is being collected, since a further
+   * request can share that message. An owner with an overdue reply, or one that was judged slow, scores higher than any
+   * that responds promptly.
    */
   loadOf(owner: OtherOwner): number {
     const { gathered, unanswered } = this.#lineTo(owner);
@@ -214,8 +229,9 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
     const open = this.#open.filter((call) => call !== undefined);
     open.forEach((call, place) => (call.place = place));
     this.#open = open;
-    // If this timer fires late, this node was busy, and replies may be waiting to be read. So at most `TICK_MS` is
-    // added to the time that each call has waited.
+    // This timer adds up how long each call has waited for its reply. If it fires late, this node was busy, and the
+    // replies may have arrived but not been read. That is not the other owners' fault, so at most the timer's interval
+    // `TICK_MS` is added.
     const tickMs = Math.min(TICK_MS, nowMs - this.#tickedAtMs);
     this.#tickedAtMs = nowMs;
     for (const call of open) call.waitedMs += Math.min(tickMs, nowMs - call.askedAtMs);

@@ -27,7 +27,10 @@ export interface BucketSweeperOptions extends BucketKeysParts {
   readonly overwritten: OverwrittenValues;
 }
 
-/** The size of one step of the sweep. The removals of a step share one fsync, and requests are served between steps. */
+/**
+ * How many records of a deleted bucket are removed in one step. The removals of a step share one fsync, and requests
+ * are served between steps.
+ */
 const PACE = { records: 512, bytes: Infinity };
 /**
  * How many records are read concurrently. This limits memory, since the size of a value is known only after it has been
@@ -37,8 +40,9 @@ const READS_AT_ONCE = 16;
 /** The pause before a sweep is repeated, after the disk has refused some of its removals. */
 const RETRY_MS = 5_000;
 /**
- * The successive pauses before removals that a full disk has refused are retried within the same sweep. Compaction
- * gradually frees the space of the earlier removals, so it is worth waiting and continuing from the same place.
+ * If a full disk refuses to remove some records of a deleted bucket, they are retried after each of these pauses in
+ * turn. Compaction gradually frees the space of the records that were removed before, so waiting is better than
+ * beginning the scan of the bucket again.
  */
 const REFUSED_PAUSES_MS = [20, 100, 500, 1_000, 2_000];
 
@@ -54,7 +58,10 @@ export class BucketSweeper {
    * after the next restart.
    */
   #hasDoubts = false;
-  /** Runs a DELETE in the same way as a client's request. The node sets this function when its parts are connected. */
+  /**
+   * Runs a DELETE in the same way as a client's request. It is needed for keys that outlive their bucket's deletion
+   * because their timestamp is in the future. The node sets this function when its parts are connected.
+   */
   deleteVersions: (command: PutCommand, done: () => void) => void = (_, done) => done();
 
   constructor(options: BucketSweeperOptions) {
@@ -101,19 +108,21 @@ export class BucketSweeper {
     const { rollbacks } = replica.writer;
     for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
     yield* this.#sweep(SYSTEM_BUCKET, "plain");
-    // A deleted table's stream is in the system bucket too. The streams of other tables are next to it and may be
-    // large, so keys are filtered by their ids before their records are read.
+    // A deleted DynamoDB table's change stream is stored in the internal system bucket, and must be removed too. The
+    // streams of other tables are also there and may be large, so keys are filtered by their ids before their records
+    // are read.
     if (buckets.some(isItemsBucket))
       yield* this.#sweep(SYSTEM_BUCKET, "ordered-consistent", (id) => deleted.deletions.isDropped(id));
     const isHistoryGone = yield* wait<boolean>((done) => overwritten.removeDeleted(done));
     const error = yield* wait((done) => storage.apply({}, done));
-    // If a full disk has rolled back a write meanwhile, that may have restored an old record that the sweep had already
-    // passed.
+    // The removal of the deleted buckets does not count as done if a full disk has rolled back any write meanwhile.
+    // That may have restored one of their records at a place that the scan had already passed.
     const isDone = isHistoryGone && error === undefined && !this.#hasFailed && rollbacks === replica.writer.rollbacks;
     if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
     for (const bucket of buckets) {
       if (!isDone) this.#due.add(bucket);
-      // A bucket that was deleted again during the sweep is not finished, and must be swept again.
+      // A bucket that was deleted again while its records were being removed is in `#due` again, and needs another
+      // scan.
       if (!this.#due.has(bucket)) this.#finish(bucket);
     }
     return isDone;
@@ -150,8 +159,8 @@ export class BucketSweeper {
   }
 
   /**
-   * Removes the records, and retries those that a full disk refuses, for as long as the retries make progress. Any that
-   * remain are left to the next sweep.
+   * Removes these records of a deleted bucket, and retries those that a full disk refuses, for as long as the retries
+   * make progress. Any that remain are left to the next scan of the bucket.
    */
   *#removePatiently(bucket: string, ids: readonly Uint8Array[]): Task {
     let refused = yield* this.#remove(bucket, ids);
@@ -165,8 +174,9 @@ export class BucketSweeper {
   }
 
   /**
-   * Removes the deleted versions of these keys, and returns the ids for which the disk has refused that. It moves on to
-   * the next key as soon as a record has been read, without waiting for its write, so that all writes share an fsync.
+   * Removes from these keys the versions that were deleted along with `bucket`, and returns the ids for which the disk
+   * has refused that. It moves on to the next key as soon as a record has been read, without waiting for its write, so
+   * that all writes share an fsync.
    */
   *#remove(bucket: string, ids: readonly Uint8Array[]): Task<readonly Uint8Array[]> {
     const ended = new Signal();
@@ -186,8 +196,9 @@ export class BucketSweeper {
   }
 
   /**
-   * Removes a key's deleted versions, and returns false if the disk has refused that. `Replica.modify` passes the
-   * record without those versions, so it is enough to store what it passes, or to remove the record if nothing is left.
+   * Removes from one key the versions that were deleted along with `bucket`, and returns false if the disk has refused
+   * that. `Replica.modify` already hides those versions when it passes the record. So it is enough to store the record
+   * as it is passed, or to remove it if no version is left.
    */
   *#removeOne(bucket: string, id: Uint8Array, onRead: () => void): Task<boolean> {
     const { environment, replica } = this.#options;
@@ -199,8 +210,8 @@ export class BucketSweeper {
         const left = recordOf(held);
         if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
         if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
-        // A damaged record is left alone, since it may have contained writes from after the deletion. Its repair will
-        // not store any deleted version.
+        // A damaged record is left alone, since it may have contained writes from after the bucket's deletion. It will
+        // be repaired from the other owners, and that repair stores no version from before the deletion.
         done("left");
         return undefined;
       };

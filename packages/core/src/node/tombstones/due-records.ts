@@ -32,11 +32,14 @@ import type { ReapTime } from "./reap-time.js";
 export interface FoundDead {
   /** By partition, the records that may be removed now, as far as this node can tell. */
   readonly due: Map<number, DeadRecord[]>;
-  /** By partition, the records that must stay, but have expired values that may be dropped from them. */
+  /**
+   * By partition, the records that cannot be removed yet, but contain expired values whose bytes may be dropped to free
+   * space.
+   */
   readonly stale: Map<number, DeadRecord[]>;
   /**
-   * The hashes of the records in `due` and `stale`. They keep a record with several index entries from being taken
-   * twice.
+   * The hashes of the records that were already added to `due` or `stale`. A record can have several entries in the
+   * sorted index, and must not be added once for each.
    */
   readonly taken: Set<bigint>;
   /**
@@ -109,8 +112,9 @@ export class DueRecords {
     if (!this.isInPass) this.#untilMs = time.nowMs;
     const found: FoundDead = { due: new Map(), stale: new Map(), taken: new Set(), notYet: undefined };
     const left = { ...ROUND };
-    // The entries are read directly from the store, even while the sorted index is still being built. On a full disk,
-    // that build needs the space that the reaper frees.
+    // The entries that point to tombstones and expired values are read directly from the store, without waiting until
+    // the sorted index is completely built. On a full disk, building that index needs the space that removing these
+    // records frees.
     const walk = this.#pacing.inOrder(this.#rest, storage.range.bind(storage), (last) => this.#skipAfter(last));
     for (let step; left.entries > 0 && left.records > 0 && (step = yield* walk.next());) {
       const wanted = step.entries.filter((entry) => this.#isWanted(entry, quotas, found));
@@ -126,9 +130,12 @@ export class DueRecords {
   }
 
   /**
-   * Returns the position to which the scan of the index can skip after this entry, or undefined if it must read on. A
-   * bucket's entries are in several *lanes*, each sorted by time. So the rest of a lane is skipped after an entry that
-   * is not due yet, and also while links to other sites hold back the bucket's records.
+   * Returns the position in the sorted index to which the search for removable records can skip after this entry, or
+   * undefined if it must read on.
+   *
+   * A bucket's entries for tombstones and expired values are in several lists (*lanes*), each sorted by time. After an
+   * entry whose time has not come, the rest of its lane is skipped, since it is later still. The rest is also skipped
+   * while links to other sites keep the bucket's records from being removed.
    */
   #skipAfter(entry: Uint8Array): Uint8Array | undefined {
     const { lane, atMs } = dueIn(entry);
@@ -147,8 +154,9 @@ export class DueRecords {
     const doubtMs = membership.ageDoubtMs;
     if (lane === lanes.kept || !placements.isOwner(partition)) return false;
     if (lane === lanes.register) {
-      // While the age of records cannot be trusted, the proposer would refuse to delete an expired transaction record.
-      // So it is skipped here, or the proposer would be asked again in every round.
+      // An expired register is deleted by its partition's proposer. While the members' clocks leave the age of records
+      // in doubt (`doubtMs`), the proposer refuses to delete the record of a transaction. So such a record is skipped
+      // here, or the proposer would be asked in vain again and again.
       const isKept = doubtMs > 0 && isRecordId(environment.primitives, idInDue(entry));
       return atMs <= this.#untilMs && quotas.has(partition) && !isKept;
     }
@@ -181,9 +189,12 @@ export class DueRecords {
   }
 
   /**
-   * Checks whether a record is really due, since it may have changed after its index entry was read, and if so adds it
-   * to `found`. An expired register is reported instead, and a record that a link holds is only counted. Returns false
-   * if the record is not due, which suggests that its entry is stale.
+   * Checks whether a record that the sorted index lists as a tombstone or as expired may really be removed now, and if
+   * so adds it to `found`. The record may have changed since its index entry was read.
+   *
+   * An expired register is passed to `onExpired` instead, because it must be deleted first. A record that a linked site
+   * still needs is only counted. Returns false if the record's time has not come, which suggests that its index entry
+   * is stale.
    */
   #take(
     { id, hash, partition }: KeyId,
@@ -217,12 +228,14 @@ export class DueRecords {
       sinceMs,
       expiredByMs,
       actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
-      // All members must confirm under last-write-wins, and in a linked bucket, where any member may be receiving an
-      // older state from another site.
+      // In two cases, any member may have an older state that would come back without this record, so all members must
+      // confirm that they have none. Under last-write-wins, a tombstone also deletes versions that it has never seen.
+      // And in a linked bucket, any member may be receiving an older state from another site.
       needsAll: modeOf(id) === "lww" || linkHolds.isLinked(id),
       retries: possibleRetries(state),
-      // Every owner must have a register's tombstone before it is reaped. If it is already flagged `reaped`, that was
-      // checked before, and some owners may have removed theirs since.
+      // A register's tombstone may be removed only if every owner has it, and not if some have no record. If it is
+      // already flagged as about to be removed (`reaped`), that was checked before, and some owners may have removed
+      // theirs since.
       mustBeHeld: isOfRegister && reaped !== true,
     });
     return true;

@@ -28,8 +28,9 @@ interface Visit {
   readonly links: readonly SiteLink[];
   readonly horizon: Horizon;
   /**
-   * Whether one of the bucket's links is limited to a key prefix. `horizon` is that of the link that is furthest
-   * behind, which then may not apply to every key.
+   * Whether one of the bucket's links to other sites is limited to a key prefix. `horizon`, the time up to which
+   * tombstones may be removed, is that of the link that is furthest behind. With prefixes, that link may not replicate
+   * a given key, so the time must be computed for each key.
    */
   readonly hasPrefixes: boolean;
   readonly atMs: number;
@@ -54,9 +55,12 @@ export class HeldRecords {
   }
 
   /**
-   * Decides, at the start of a pass of the reaper, which linked buckets it skips. `isOverAll` is true for the
-   * occasional pass that also covers the partitions for which this node is not the first owner. A bucket's pause runs
-   * out only before such a pass. Otherwise the bucket might be skipped in every one of them.
+   * Called when the reaper begins a *pass*, one scan of all tombstones. Decides which buckets it skips, because links
+   * to other sites kept it from removing their tombstones in an earlier pass.
+   *
+   * Most passes cover only the partitions of which this node is the first owner. `isOverAll` is true for the occasional
+   * one that covers all its partitions. Only such a pass ends the skipping of a bucket, or the bucket might be skipped
+   * in every one of them.
    */
   beginPass(isOverAll: boolean): void {
     const { clock, settings } = this.environment;
@@ -83,8 +87,9 @@ export class HeldRecords {
     const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
     if (horizon === undefined) return false;
     const { link, writtenMs, otherMs } = horizon;
-    // A record that was written after the horizon is held. That does not apply to a timestamp in the future, which
-    // comes from a wrong clock and does not tell when the record was written.
+    // The link still needs a record that was written after `writtenMs`, because the other site has not had it for long
+    // enough. That does not apply to a timestamp in the future, which comes from a wrong clock and does not tell when
+    // the record was written.
     const isRecent = sinceMs > writtenMs && sinceMs <= this.environment.clock.wallMs() + limits.clockSkewMaxMs;
     return (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, link, "entry");
   }

@@ -20,21 +20,24 @@ export interface Horizon {
   /** Of the bucket's links, the one that keeps the oldest tombstones from being reaped. */
   readonly link: SiteLink;
   /**
-   * Tombstones that were written after this time are still held by a link. In milliseconds since the epoch, as is
-   * `otherMs`.
+   * Tombstones that were written after this time must not be removed yet, because a linked site has not had them for
+   * long enough. In milliseconds since the epoch, as is `otherMs`.
    */
   readonly writtenMs: number;
   /** The earliest of the clock readings that the linked sites have last reported. */
   readonly otherMs: number;
-  /** The interval at which `link` releases further records. */
+  /**
+   * `link` allows the removal of tombstones in steps, and not continuously. This is the time between two such steps.
+   */
   readonly stepMs: number;
 }
 
 export class LinkHolds {
   readonly #names: BucketNames;
   /**
-   * For each link and bucket, how far the link has released this node's change feed for reaping. The key is the name of
-   * the metadata record. An entry is updated only once it is on disk.
+   * For each link and bucket, up to which position in this node's change feed the other site has had the tombstones for
+   * long enough, so that they may be removed. The map's key is the name of the metadata record that stores this. An
+   * entry is updated only once that record is on disk.
    */
   readonly #releases = new Map<string, { readonly pairing: string; readonly release: Release }>();
   readonly #saving = new Set<string>();
@@ -55,8 +58,8 @@ export class LinkHolds {
   }
 
   /**
-   * Reads from disk how far each link has released records for reaping. Until that is done, and for a link whose record
-   * is damaged, all tombstones stay.
+   * Reads from disk up to where each link to another site allows tombstones to be removed. Until that is done, all
+   * tombstones of linked buckets stay. So do those of a link whose stored position is damaged.
    */
   load(done: () => void): void {
     const { primitives } = this.environment;
@@ -102,7 +105,10 @@ export class LinkHolds {
     return this.links.isEmpty ? Infinity : this.#confirmedBy(this.#linksOf(this.#names.of(id), id), ofEdits);
   }
 
-  /** An upper bound on {@link confirmedMs} for all keys in the bucket of `id`. */
+  /**
+   * An upper bound on {@link confirmedMs} for all keys in the bucket of `id`. The bytes of a value that expired after
+   * this time must not be dropped yet, because a linked site has not confirmed that time.
+   */
   mostConfirmedMs(id: Uint8Array, ofEdits: boolean): number {
     const whole = this.links.of(this.#names.of(id)).filter(({ terms }) => terms.prefix === "");
     return this.#confirmedBy(whole, ofEdits);

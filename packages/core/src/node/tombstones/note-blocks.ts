@@ -13,8 +13,8 @@ const metaPrefix = "notes/";
 export const PARTITIONS_A_BLOCK = 256;
 
 /**
- * The notes on where this node has sent copies, as they were on disk at its start, by partition. If a partition is
- * missing, its notes were lost.
+ * For each partition, this node's *notes* of the non-owners to which it has sent copies of keys, as they were on disk
+ * at its start. If a partition is missing from the map, its notes were lost, and any member may have such copies.
  */
 export type FoundNotes = ReadonlyMap<number, StoredNotes>;
 
@@ -40,9 +40,12 @@ export function encodeNotes(
 }
 
 /**
- * Reads the notes on where this node has sent copies. `boot` is the number of the current start. Every start writes all
- * blocks again, so only blocks from the start directly before are trusted. A data directory that was restored or
- * reinstated skips start numbers, and its notes may not cover all copies that the node has sent.
+ * Reads this node's *notes*, which say to which non-owners it has sent copies of each partition's keys. `boot` is the
+ * number of the current start.
+ *
+ * Every start stores all notes again with its own number, so only notes from the start directly before are trusted. A
+ * data directory that was restored or reinstated skips start numbers, and its notes may not cover all copies that the
+ * node has sent.
  */
 export function loadNotes(
   primitives: Primitives,

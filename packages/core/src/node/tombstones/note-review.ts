@@ -38,14 +38,16 @@ export class NoteReview {
   }
 
   /**
-   * Runs a quiescence check to show that the members to which copies of these partitions were sent no longer have any,
-   * and then removes the notes about them. A member that has not confirmed keeps its note.
+   * This node keeps a *note* of each non-owner to which it has sent copies of a partition's keys. This task asks those
+   * members, in a quiescence check, to confirm that they no longer have any copies of these partitions, and then
+   * removes the notes. The note about a member that has not confirmed stays.
    */
   *#review(due: readonly number[]): Task {
     const { placements, epochs, notes, quiescence } = this.#options;
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
-    // Copies that this node sends from now on are not covered by the check, so their notes must stay.
+    // Mark the moment at which the check begins. It proves nothing about copies that this node sends to non-owners
+    // afterwards, so only the notes about earlier copies may be removed.
     const since = epochs.turn();
     const check = yield* quiescence.prove(partitions, members);
     if (check === undefined)
@@ -58,8 +60,9 @@ export class NoteReview {
   }
 
   /**
-   * Returns the partitions for which a quiescence check is worthwhile now. Either it could remove a note about where
-   * copies were sent, or a member has left the cluster, and the check must replace the notes that were lost with it.
+   * Returns the partitions whose *notes* are worth checking now. Notes say to which non-owners copies of a partition's
+   * keys were sent. Either a noted member is up or was removed, so its note may be dropped. Or a member has left the
+   * cluster and its own notes are gone, so the remaining members must be asked whether they have copies.
    */
   #due(): number[] {
     const { placements, notes, quiescence } = this.#options;
@@ -70,7 +73,7 @@ export class NoteReview {
       if (copies.provenFor(partition) !== departures) due.add(partition);
     }
     // Skip partitions with an owner that is down, or whose owners are changing. Their hints cannot be delivered, so the
-    // check could not succeed.
+    // fallbacks could not confirm that they have no copies left.
     return [...due].filter((partition) => {
       const { phase, all } = placements.of(partition);
       return phase === STABLE && all.every((owner) => quiescence.isUp(owner));

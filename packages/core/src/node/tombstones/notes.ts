@@ -38,8 +38,8 @@ export class Notes {
   readonly copies: CopyNotes;
   readonly #options: NotesOptions;
   /**
-   * The blocks of partitions whose notes have changes that are not on disk yet, each with the sequence number of its
-   * last change.
+   * The notes of which non-owners were sent copies are stored in blocks of neighbouring partitions. This has the blocks
+   * with changes that are not on disk yet, each with the sequence number of its last change.
    */
   readonly #unstored = new Map<number, number>();
   #changes = 0;
@@ -63,8 +63,9 @@ export class Notes {
   }
 
   /**
-   * A checksum of the set of instances that were removed or replaced, or 0 if there are none. Members compare it to see
-   * whether they know of the same departures.
+   * A checksum of the set of instances that were removed from the cluster or replaced, or 0 if there are none. Such an
+   * instance takes with it its notes of where it has sent copies. So before tombstones are removed, members compare
+   * this number to see whether they know of the same departures.
    */
   get departures(): number {
     const { ring } = this.#options.placements;
@@ -75,7 +76,10 @@ export class Notes {
     return this.#departures.sum;
   }
 
-  /** Must be called when partitions have new owners. */
+  /**
+   * Must be called when partitions have new owners. A former owner may still have copies of the partition's keys, so it
+   * is noted like any other non-owner that has some.
+   */
   placementsChanged(partitions: readonly number[]): void {
     const { placements } = this.#options;
     for (const partition of partitions) {
@@ -94,7 +98,8 @@ export class Notes {
     const isStored = note === "needless" || !this.#unstored.has(blockOf(partition));
     if (isStored) return send(true);
     this.#waiting.push((isNoted) => {
-      // A quiescence check may have removed the note while it was being written. It must then be written again.
+      // While the note that this member gets a copy was being written, a quiescence check may have found the member
+      // without copies, and removed the note. It must then be written again before the state is sent.
       if (isNoted && this.copies.sending(partition, name) === "new") {
         this.#changed(partition);
         this.before(partition, name, send);
@@ -125,7 +130,9 @@ export class Notes {
   }
 
   /**
-   * Removes a partition's notes after a successful quiescence check, and stores the result. See {@link CopyNotes.end}.
+   * Called when a quiescence check has shown that the non-owners to which this node had sent copies of a partition no
+   * longer have any. Removes the notes about them, and stores the result. `left` has the members that did not respond,
+   * which stay noted. See {@link CopyNotes.end}.
    */
   end(partition: number, since: number, left: readonly string[]): void {
     this.copies.end(partition, since, left, this.departures);
@@ -138,8 +145,8 @@ export class Notes {
   }
 
   /**
-   * Schedules a write of the changed notes. It is never done synchronously, because the caller may hold a record that
-   * is valid only until the store is next used.
+   * Schedules a write of the changed notes, which say to which non-owners copies were sent. The write is never done
+   * synchronously, because the caller may hold a record whose bytes are valid only until the store is next used.
    */
   #writeAfter(delayMs: number): void {
     if (this.#isDue) return;

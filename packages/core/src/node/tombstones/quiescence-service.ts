@@ -1,6 +1,7 @@
 /**
- * This node's responses in a quiescence check (quiescence.ts): whether older states are still in flight here, and to
- * which members it has sent copies.
+ * Before a member removes tombstones, it runs a *quiescence check* (quiescence.ts), to prove that no node can still
+ * deliver an older state of their keys. This file has this node's responses: whether it still has such states in
+ * messages or hints, and to which non-owners it has sent copies.
  */
 import type { Scope } from "../../base/scope.js";
 import { all, wait, type Task } from "../../base/task.js";
@@ -28,7 +29,10 @@ export interface QuiescenceServiceOptions {
   readonly ticks: { untilWitnessed(): Task<boolean> };
   /** The number of the node's current start. */
   readonly boot: number;
-  /** Deletes this node's copies of a partition that it does not own, except those that hints need. */
+  /**
+   * Schedules the deletion of this node's copies of a partition that it does not own. Copies that are still needed for
+   * undelivered hints stay.
+   */
   readonly sweep: (partition: number) => void;
 }
 
@@ -54,9 +58,12 @@ export class QuiescenceService {
   }
 
   /**
-   * Responds to one request of a quiescence check. The first request makes this node begin a new *in-flight epoch*,
-   * which separates the work that it has begun so far from later work. The following requests name the old epoch, and
-   * ask whether all its work has ended.
+   * Responds to one request of a quiescence check, by which another member makes sure that no older state is still on
+   * its way before it removes tombstones.
+   *
+   * At the first request, this node begins a new *in-flight epoch*: a number that separates the messages and hints that
+   * it has begun so far from later ones. The following requests name the previous epoch, and ask whether all its
+   * messages and hints have ended.
    */
   *#replyTo({ boot: askedBoot, epoch: askedEpoch, about }: AskQuiescence): Task<Message> {
     const { environment, epochs, notes, ticks, boot } = this.#options;
@@ -102,9 +109,12 @@ export class QuiescenceService {
   }
 
   /**
-   * Returns the partitions for which this node cannot confirm the quiescence check: it has hints or unfinished work
-   * from the in-flight epoch `upTo` or before, it has copies although it is not an owner, or it is an owner with a
-   * different assignment than the asking member.
+   * Returns the partitions for which this node cannot confirm that it will deliver no older state, so their tombstones
+   * must stay. There are three reasons:
+   *
+   * - It has hints or unfinished work from before the check began, that is, from the in-flight epoch `upTo` or earlier.
+   * - It has copies of the partition's keys although it is not an owner.
+   * - It is an owner, but has a different assignment than the asking member.
    */
   *#held({ partitions }: QuiescenceScope, upTo: number): Task<ReadonlySet<number>> {
     const { storage, placements, hints, epochs } = this.#options;
@@ -119,8 +129,9 @@ export class QuiescenceService {
     }
     if (foreign.length === 0) return held;
     yield* all(foreign.map((partition) => this.#lookForCopies(partition, held)));
-    // Copies may have been removed without an fsync so far, and a crash would bring them back. An empty batch becomes
-    // durable only after those removals.
+    // This node may have no copies of these partitions only because it has just removed them, without an fsync so far.
+    // A crash would bring them back. Batches become durable in order, so waiting for an empty batch waits for those
+    // removals.
     const error = yield* wait((done) => storage.apply({}, done));
     return error === undefined ? held : new Set([...held, ...foreign]);
   }
@@ -131,7 +142,8 @@ export class QuiescenceService {
       return false;
     };
     yield* wait((done) => this.#options.storage.scan(partition, 0n, HASH_MAX, found, done));
-    // The sweeper may have skipped these copies while hints still needed them, so make it look again.
+    // This node still has copies of a partition that it does not own. The background job that deletes such copies may
+    // have skipped them while hints still needed them, so make it look again.
     if (held.has(partition)) this.#options.sweep(partition);
   }
 }

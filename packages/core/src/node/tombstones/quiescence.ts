@@ -52,8 +52,9 @@ export class Quiescence {
   }
 
   /**
-   * Runs a quiescence check, which shows that no older state of these partitions is in flight. It asks this node,
-   * `members` (which may include EVERYONE), and all members to which any of those has sent copies of the partitions.
+   * Runs a quiescence check, which shows that no member can still deliver an older state of these partitions, so that
+   * their tombstones may be removed. It asks this node, the `members`, and all members to which any of those has sent
+   * copies of the partitions. The wildcard `EVERYONE` in `members` stands for all members.
    *
    * Returns undefined if a member was removed from the cluster meanwhile, or if this node itself has not confirmed.
    * `onWait` is told what the check is waiting for, as text for people.
@@ -104,17 +105,17 @@ export class Quiescence {
   }
 
   /**
-   * Whether the member with this name is known to have been removed. A name that this node does not know at all is not:
-   * it belongs to a new member whose join has not arrived yet.
+   * Whether the member with this name is known to have been removed from the cluster. False for a name that this node
+   * does not know at all, because that belongs to a new member whose join it has not heard of yet.
    */
   isRemoved(name: string): boolean {
     return !this.#options.membership.memberTable.isCounted(name);
   }
 
   /**
-   * Returns the members that have not confirmed in the check, but may hold a copy of the partition according to the
-   * members' notes on where they have sent copies. Returns undefined if those notes name a member that this node has
-   * not heard of yet.
+   * Returns the members that may still have a copy of the partition's keys after a quiescence check. These did not
+   * confirm in that check, although some member has noted that it sent them a copy. Returns undefined if such a note
+   * names a member that this node has not heard of yet.
    */
   left(check: QuiescenceCheck, partition: number): string[] | undefined {
     const noted = check.noted(partition);
@@ -140,8 +141,9 @@ export class Quiescence {
   }
 
   /**
-   * Lets a round of the check continue without whatever has blocked it for too long. Partitions of which a member still
-   * has older hints or copies are left out, and members that do not confirm are skipped.
+   * A quiescence check asks the members, round after round, to confirm that they have no older states in flight. This
+   * method lets a round continue without whatever has blocked it for too long. Partitions of which a member still has
+   * older hints or copies are taken out of the check, and members that do not confirm are skipped.
    */
   #waitLess(check: QuiescenceCheck, silences: Silences, waitedMs: number): void {
     const isLate = waitedMs > this.#options.environment.settings.messageLifeMs + PATIENCE_MS;
@@ -156,8 +158,8 @@ export class Quiescence {
   }
 
   /**
-   * Adds the reachable members that were sent copies of the partitions to the check. They may pass those copies on, so
-   * they must confirm too.
+   * Extends a quiescence check to the reachable members that were sent copies of its partitions' keys. They may pass
+   * those copies on, so they too must confirm that they have no older state in flight.
    */
   #includeNoted(check: QuiescenceCheck): void {
     const noted = this.#reachable([...check.partitions].flatMap((partition) => [...check.noted(partition)]));

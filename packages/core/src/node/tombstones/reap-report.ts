@@ -7,8 +7,9 @@ import type { AwayHolders, DeadRecord, ReapWait } from "../../replication/reapin
 import type { OldestTombstone } from "../api/api.js";
 
 /**
- * The texts for an owner's objections to the removal of a tombstone. There is none for a tombstone that an earlier
- * owner in the preference list is responsible for, because that owner reports the actual reason.
+ * The texts that tell operators why a tombstone cannot be removed because of one of its owners. There is no text for
+ * the case that an earlier owner in the preference list is responsible for removing it, because that owner reports the
+ * actual reason.
  */
 const ofOwners: Readonly<Partial<Record<ReapWait["reason"], (owner: string) => string>>> = {
   "owner-away": (owner) => `${owner}, a replica, is not responding`,
@@ -40,8 +41,8 @@ export const reasons = {
   tooEarly: (leftMs: number): string =>
     `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`,
   /**
-   * Says which absent members a tombstone waits for, and why. `skipped` has the members that seemed up when the
-   * quiescence check began, with the reason why they have not confirmed.
+   * The text that says which unreachable members keep a tombstone from being removed, and why they matter. `skipped`
+   * has the members that seemed up, but did not confirm that they have no older state in flight, each with the reason.
    */
   away: ({ reason, names }: AwayHolders, skipped?: ReadonlyMap<string, string>): string =>
     `${names.map((name) => `${name} ${skipped?.get(name) ?? "is away"}`).join(", ")}: ${ofHolders[reason]}`,
@@ -58,8 +59,8 @@ export class ReapReport {
   notYet: Waiting | undefined;
 
   /**
-   * Forgets the partition's reported tombstone when the reaper begins to look at the partition again, since that
-   * tombstone may be gone.
+   * The report shows operators the oldest tombstone of each partition that could not be removed. This forgets that
+   * tombstone when a new attempt at the partition begins, since it may be gone by now.
    */
   begin(partition: number): void {
     this.#oldest.delete(partition);
@@ -73,8 +74,9 @@ export class ReapReport {
   }
 
   waits(partition: number, record: DeadRecord, why: string): void {
-    // A record that only waits to have expired values dropped is not reported. It may not be a tombstone at all, or may
-    // be one that a link keeps on purpose.
+    // This report is about tombstones that cannot be removed. A record that is to stay, and only waits for the bytes of
+    // its expired values to be dropped, is left out. It may not be a tombstone at all, or may be one that is kept on
+    // purpose for a linked site.
     if (record.expiredByMs !== undefined) return;
     const known = this.#oldest.get(partition);
     const isSame = known !== undefined && known.record.hash === record.hash && known.record.digest === record.digest;

@@ -61,7 +61,8 @@ export class ReapService {
   take(step: ReapStep, records: readonly NamedRecord[], done: (answers: readonly ReapAnswer[]) => void): void {
     const answers: ReapAnswer[] = records.map(() => "unsure");
     let waiting = records.length;
-    // The records that were read may not be on disk yet. An empty batch becomes durable only after them.
+    // The responses describe records that may not be on disk yet. Batches become durable in order, so waiting for an
+    // empty batch waits for the fsync of those records.
     const finish = (): void =>
       this.#options.storage.apply({}, (error) => done(error === undefined ? answers : answers.map(() => "unsure")));
     if (waiting === 0) return finish();

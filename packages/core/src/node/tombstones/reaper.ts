@@ -35,7 +35,7 @@ import type { ReapService } from "./reap-service.js";
 const LATER_EVERY = 6;
 /**
  * While one of a partition's owners is down, or its owners are changing, none of its tombstones can be removed. This
- * many are still read, so that the oldest can be reported to operators.
+ * many of them are still read, so that the oldest can be reported to operators.
  */
 const BLOCKED_READS = 16;
 /**
@@ -62,8 +62,8 @@ export class Reaper {
   readonly #report = new ReapReport();
   #passes = 0;
   /**
-   * The most recent reason for which a record could not be reaped in the current round. It is shown as the job's
-   * failure.
+   * The most recent reason why one of the tombstones or expired records that are now being processed could not be
+   * removed. Operators see it as the failure of this background job.
    */
   #obstacle: string | undefined;
 
@@ -100,14 +100,16 @@ export class Reaper {
       "mark",
       batches.filter(({ isEmptying }) => !isEmptying),
     );
-    // Some records stay, and only lose their expired values ("emptying"). They need no flag, because the key keeps its
-    // version vector. But the owners are asked again, because an edit that has arrived during the proof may have
-    // extended a value's life.
+    // Some records stay, and only lose the bytes of their expired values (*emptying*). They need no flag `reaped`,
+    // because the key keeps its version vector, which rejects older states. But the owners are asked again whether the
+    // record is unchanged: a concurrent edit that has arrived during the previous steps may have extended a value's
+    // life.
     yield* this.#step(
       "ask",
       batches.filter(({ isEmptying }) => isEmptying),
     );
-    // Each owner removes the record if it still has the flag, or drops its expired values if it is unchanged.
+    // Each owner removes a record if it still has the flag `reaped`, which shows that no state has arrived since. From
+    // a record that is to stay, it drops the expired values if the record is unchanged.
     yield* this.#step("remove", batches);
   }
 
@@ -164,8 +166,9 @@ export class Reaper {
   }
 
   /**
-   * How many of the partition's dead records this round may read: none if another owner is responsible for them, a few
-   * for the report if none can be removed now, and otherwise any number.
+   * How many of the partition's tombstones and expired records this node may read now, in order to remove them. That is
+   * none if another owner is responsible for them, and normally any number. If none can be removed at present, it is a
+   * few, so that the oldest can be reported to operators.
    */
   #quotaOf(partition: number): number {
     const { environment, placements, membership } = this.#options;
@@ -177,9 +180,9 @@ export class Reaper {
   }
 
   /**
-   * Whether this node should reap a partition in this pass. `place` is its position among the `owners`. It should if
-   * all owners before it seem down, and otherwise in every `LATER_EVERY`th pass, to find tombstones that those owners
-   * lack.
+   * Whether this node should remove a partition's tombstones in the current *pass*, one scan of all its tombstones.
+   * `place` is its position among the `owners`. It should if all owners before it seem down. Otherwise it does so only
+   * in every `LATER_EVERY`th pass, to find tombstones that those owners lack.
    */
   #isMine(owners: readonly string[], place: number): boolean {
     if (place > 0 && this.#passes % LATER_EVERY === 0) return true;
@@ -258,8 +261,8 @@ export class Reaper {
         for (const each of records) this.#report.waits(partition, each, why);
     });
     for (const batch of batches) this.#keepProven(batch, check);
-    // Ask the owners again if one of them had no record of a key, because it may have received an older state while the
-    // check was running.
+    // If an owner had no record of a key when it was first asked, ask the owners again. An older state that was still
+    // in flight may have reached that owner during the quiescence check, and it then needs the tombstone.
     const doubtful = batches.filter(({ hasLackingOwner }) => hasLackingOwner);
     yield* this.#step("ask", doubtful);
   }

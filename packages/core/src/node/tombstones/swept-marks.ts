@@ -26,8 +26,9 @@ export function sweptMark({ states, deletions }: DeletedBuckets, bucket: string)
 }
 
 /**
- * Called at the node's start. Returns the deleted buckets whose records were completely removed before, according to
- * the marks in the sorted index. Marks that match no current deletion are removed.
+ * Called at the node's start. Returns the deleted buckets whose records this node had completely removed before, so
+ * that it need not scan for them again. It has recorded each such removal as an entry (a *mark*) in the sorted index.
+ * Marks that match no current deletion of a bucket are removed.
  */
 export function* loadSwept(storage: Storage, deleted: DeletedBuckets): Task<string[]> {
   const span = openSpan(openKinds.swept);

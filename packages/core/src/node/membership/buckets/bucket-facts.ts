@@ -17,10 +17,16 @@ import * as facts from "../facts/facts.js";
 interface Published {
   readonly by: number;
   readonly key: string;
-  /** The bucket that the fact describes. Empty if the fact is a free slot, was withdrawn or is unreadable. */
+  /**
+   * The bucket that the fact describes. Empty if it describes none: gossip cannot remove a fact, so an unused one is
+   * only blanked. Also empty if the fact is unreadable.
+   */
   readonly bucket: string;
   readonly entry: BucketEntry;
-  /** Increases with each new value of the fact, so a lower number shows that its author has lost data. */
+  /**
+   * A number that the publishing member increases with each new value of this fact. If it goes down, that member has
+   * lost data, as after a start from an old copy of its data directory.
+   */
   readonly serial: number;
   /** Set if the fact is in the format of release 0.1, which has all settings of the bucket under one timestamp. */
   readonly whole?: facts.BucketFact;
@@ -80,7 +86,10 @@ export class BucketFacts {
     return this.#ownSlot(bucket)?.entry ?? NO_ENTRY;
   }
 
-  /** The highest timestamp in any member's facts about the bucket. The next change must have a higher one. */
+  /**
+   * The highest timestamp in what any member has gossiped about the bucket's settings or its deletion. The next change
+   * to the bucket must have a higher one, or it would lose when the members' facts are merged.
+   */
   newestStamp(bucket: string): Stamp {
     const stamps = this.#of(bucket).map(({ entry, whole }) => whole?.stamp ?? newestStampOf(entry));
     return Math.max(NO_STAMP, ...stamps) as Stamp;
@@ -121,8 +130,9 @@ export class BucketFacts {
   }
 
   /**
-   * Withdraws this member's fact about the bucket in the format of release 0.1, if it has one. The caller must have
-   * published the settings that are still valid in the current format first.
+   * Release 0.1 gossiped all settings of a bucket as a single fact. This withdraws this member's fact about the bucket
+   * in that old format, if it has one. The caller must first have published the settings that are still valid in the
+   * current format.
    */
   withdrawWhole(bucket: string, done: Done): void {
     const key = facts.bucketPrefix + bucket;

@@ -74,8 +74,9 @@ export class Buckets {
   /** The deleted buckets that held the items of a DynamoDB table, by the table's unique id ({@link uniqueOfTable}). */
   readonly #deletedTables = new Map<string, string>();
   /**
-   * The timestamp of each bucket's last deletion. Unlike in `#deletedAt`, it stays after the deleted keys have been
-   * removed, for as long as an earlier write may be retried.
+   * The timestamp of each bucket's last deletion. `#deletedAt` has it only until the bucket's keys have been removed.
+   * This map keeps it for as long as a write from before the deletion may be retried, so that the retry can ignore the
+   * deduplication records from that time.
    */
   readonly #lastDeletedAt = new Map<string, Stamp>();
   /**
@@ -85,7 +86,10 @@ export class Buckets {
   readonly #heardAs = new Map<string, number>();
   /** For each bucket whose entry is being written to disk, the queue of further edits that wait for that write. */
   readonly #turns = new Map<string, (() => void)[]>();
-  /** The number of buckets whose first settings are being written. */
+  /**
+   * The number of buckets that have no settings yet, and whose first settings are being written to disk. They already
+   * count toward the limit on buckets with settings.
+   */
   #arriving = 0;
 
   constructor(options: BucketsOptions) {
@@ -100,7 +104,7 @@ export class Buckets {
     });
   }
 
-  /** Applies the facts that are on disk. */
+  /** Puts into effect the settings and deletions of buckets that this node had stored before its start. */
   load(): void {
     for (const bucket of this.#facts.buckets()) this.#apply(bucket);
   }
@@ -208,7 +212,8 @@ export class Buckets {
     if (this.#deletedAt.size === 0) return NO_STAMP;
     const bucket = this.#names.of(id);
     if (bucket !== SYSTEM_BUCKET) return this.deletedAt(bucket);
-    // A key in the system bucket may hold data about any other bucket, so the latest of all deletions counts.
+    // The system bucket is where nodes keep their own data. A key there may hold data about any other bucket, and is
+    // deleted along with that bucket. So the latest of all deletions counts.
     return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
   }
 
@@ -245,7 +250,7 @@ export class Buckets {
     return new Map(own.filter(([, stamp]) => stamp !== NO_STAMP));
   }
 
-  /** Whether a member still publishes settings from before the bucket's deletion. */
+  /** Whether some member still gossips settings of the bucket from before the bucket was deleted. */
   hasOutdated(bucket: string): boolean {
     return this.#facts.hasOutdated(bucket);
   }
@@ -275,13 +280,14 @@ export class Buckets {
         ...(consistency === "consistent" && !isConsistentKind(kind) && { consistency }),
         ...(ordered === true && !isOrderedKind(kind) && { ordered }),
       };
-      // The result is computed and validated only now, because another change may have been applied while this one
-      // waited in the queue.
+      // `parts` has changes of individual merge rules and indexes. The complete settings that result from them are
+      // computed and validated only now, because another change of the bucket may have been applied while this one was
+      // queued.
       const wholes = this.wholeChangeOf(bucket, { parts });
       const problem = bucketChangeProblem(wholes);
       if (problem !== undefined) return fail("bad-parameter", problem);
-      // A change that names no setting stores the defaults, so that the bucket still appears in the list of configured
-      // buckets.
+      // If the request names no setting and the bucket has none yet, the default settings are stored, so that the
+      // bucket still appears in the list of configured buckets.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
       const at = stamp((this.#facts.newestStamp(bucket) + (parts === undefined ? 0 : PART_STAMP_LEAD)) as Stamp);
       const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);
@@ -325,8 +331,9 @@ export class Buckets {
   }
 
   /**
-   * Stops publishing a bucket's deletion once it has been carried out, unless the bucket was deleted again since. The
-   * timestamp is kept as `resetAt`, for retries, where it no longer hides any version.
+   * Stops gossiping that a bucket's keys are deleted, once they have been removed. Does nothing if the bucket was
+   * deleted again since. The deletion's timestamp moves from `deletedAt`, which hides all older versions, to `resetAt`,
+   * which does not. It is kept there because retries of earlier writes still need it.
    */
   endDeletion(bucket: string, deletedAt: Stamp): void {
     const edit: Edit = (entry) =>
@@ -335,8 +342,9 @@ export class Buckets {
   }
 
   /**
-   * Stops publishing the timestamps of completed bucket deletions, once no write from before them can be retried any
-   * more.
+   * After a deleted bucket's keys have been removed, this member still gossips the time of the deletion (`resetAt`),
+   * for retries of earlier writes. This method stops that for the deletions that are so old that no such retry can
+   * come.
    */
   forgetOldDeletions(): void {
     const isOver = ({ deletedAt, resetAt }: BucketEntry): boolean =>
@@ -347,8 +355,9 @@ export class Buckets {
   }
 
   /**
-   * Publishes a bucket's entry that another member has lost, because that member was started from an old copy of its
-   * data directory. Otherwise its change would be undone (I80).
+   * Publishes a bucket's settings or deletion (`lost`) that another member used to publish, and has lost because it was
+   * started from an old copy of its data directory. Otherwise the cluster would go back to the bucket's earlier
+   * settings (I80).
    */
   #adopt(bucket: string, lost: BucketEntry): void {
     const edit: Edit = (entry) => ok(mergeEntries(entry, lost));
@@ -356,9 +365,11 @@ export class Buckets {
   }
 
   /**
-   * Publishes this member's entry for the bucket again, if it is outdated. That is so if it has settings from before
-   * the bucket's deletion, or if this member has changed a single merge rule or index that is not yet repeated in the
-   * whole setting, which is all that release 0.4 reads.
+   * Publishes again what this member gossips about a bucket, if that is outdated. There are two such cases:
+   *
+   * - It has settings from before the bucket's deletion.
+   * - This member has changed a single merge rule or index, and the bucket's complete setting `merge` or `indexes`
+   *   lacks such a change. Release 0.4 reads only those complete settings.
    */
   #tidy(bucket: string): void {
     const isDue = this.#facts.hasOutdated(bucket, this.#self) || owesRepetition(this.#facts.merged(bucket), this.#self);
@@ -386,9 +397,10 @@ export class Buckets {
   }
 
   /**
-   * Applies `edit`, and publishes the result as this member's entry for the bucket. The entry includes all settings
-   * that are in effect, each with its original timestamp. So nothing is lost if this member then withdraws its fact in
-   * the format of release 0.1.
+   * Applies `edit` to the bucket's *entry*, the settings and deletion that this member gossips for it, and publishes
+   * the result. The entry includes all settings that are in effect, each with its original timestamp. If this member
+   * still gossips outdated settings of the bucket in the format of release 0.1, it can then withdraw them without
+   * losing any that are valid.
    */
   #write(bucket: string, edit: Edit, done: Reply<true>): void {
     const facts = this.#facts;
@@ -483,7 +495,8 @@ const TOO_MANY = fail(
 
 function notKept(error: StorageError, effect: "none" | "unknown"): Outcome<never> {
   const detail = "this node could not write the change of the bucket to its disk; try another node";
-  // A write whose fsync has failed may still have reached the disk. The change then applies after the restart.
+  // A write whose fsync has failed may still have reached the disk. The change of the bucket then takes effect when the
+  // node restarts, so its effect is reported as unknown.
   if (error === "failed") return fail("storage-failed", detail, "unknown");
   return fail("storage-full", `${detail}, or ${WAYS_OUT}`, effect);
 }

@@ -12,10 +12,12 @@ import { bucketChangeProblem, PARTED, type Parted } from "../../api/bucket-chang
 import { isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry, type Setting } from "../facts/bucket-entry.js";
 
 /**
- * The change of a single merge rule or index (a *part*) gets a timestamp that exceeds the bucket's known ones by at
- * least this much. Other members may concurrently republish the whole setting, each time with a timestamp that is
- * higher by one, and a newer whole setting would drop the part. The lead only matters if the known timestamps are in
- * the future, because a clock was ahead.
+ * A bucket's merge rules and indexes can be changed one at a time. Such a change (a *part*) gets a timestamp that
+ * exceeds the bucket's known ones by at least this much.
+ *
+ * The reason is that other members may concurrently republish the complete set of rules or indexes, each time with a
+ * timestamp that is higher by one, and a newer complete set would override the part. The lead only matters if the known
+ * timestamps are in the future, because a clock was ahead.
  */
 export const PART_STAMP_LEAD = 64;
 
@@ -33,8 +35,8 @@ export function settingsOf(entry: BucketEntry): BucketChange {
     for (const [name, value] of parts) {
       if (value === null) continue;
       const more = new Map(all).set(name, value);
-      // Concurrent additions may each be valid, but together exceed a limit. A rule or index that does not fit is left
-      // out.
+      // Merge rules or indexes that were added concurrently may each be valid, but together exceed a bucket's limit. A
+      // rule or index that does not fit is left out.
       if (bucketChangeProblem({ [setting]: Object.fromEntries(more) }) === undefined) all = more;
     }
     values[setting] = Object.fromEntries(all);
@@ -71,7 +73,9 @@ function patched(old: unknown, patch: unknown): unknown {
 }
 
 /**
- * Adds a separate setting (a *part*) to the entry for each merge rule and index that `change` adds, changes or removes.
+ * Returns a bucket's `entry` (its settings with their timestamps) with a separate setting for each merge rule and index
+ * that `change` adds, changes or removes. Such a setting, a *part*, has its own timestamp, so concurrent changes of
+ * different rules or indexes do not undo each other.
  */
 export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp, by: number): BucketEntry {
   const before = settingsOf(entry);
@@ -87,9 +91,10 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
 }
 
 /**
- * Updates the whole settings `merge` and `indexes` to include the changes of individual rules and indexes (the
- * *parts*), for release 0.4, which reads only whole settings. The timestamp of a whole setting rises by just one, so
- * that it overrides neither the parts nor a concurrent `configure`.
+ * A change of a single merge rule or index is stored as a setting of its own (a *part*), which release 0.4 does not
+ * read. This function therefore repeats such changes in the bucket's complete settings `merge` and `indexes`. The
+ * timestamp of a complete setting rises by just one, so that it overrides neither the parts nor a user's concurrent
+ * change of that setting.
  */
 export function repeated(entry: BucketEntry, by: number, resetAt: Stamp): BucketEntry {
   return withWholes(entry, outdatedWholes(entry), by, (setting) =>
@@ -108,22 +113,24 @@ export function folded(entry: BucketEntry, by: number): BucketEntry {
 }
 
 /**
- * Whether the member `by` must republish `merge` or `indexes` as a whole: it has changed one rule or index in that
- * setting, and the whole setting does not reflect all such changes. That happens after concurrent changes.
+ * Whether the member `by` must republish a bucket's complete setting `merge` or `indexes`, which is all that release
+ * 0.4 reads. It must if it has changed a single rule or index in that setting, and the complete setting lacks some such
+ * change. That happens when members change different rules or indexes concurrently.
  */
 export function owesRepetition(entry: BucketEntry, by: number): boolean {
   return outdatedWholes(entry).some((setting) => partsOf(entry, setting).some(([, part]) => part.by === by));
 }
 
 /**
- * Whether a rule or index that the bucket lacks may have been removed on purpose since the bucket's creation, either
- * individually or by a change of the whole setting.
+ * Whether the merge rule or index `name`, which the bucket lacks, may have been removed on purpose since the bucket's
+ * creation. It can be removed by itself, or by replacing the complete setting `merge` or `indexes`.
  */
 function mayBeRemoved(entry: BucketEntry, setting: Parted, name: string): boolean {
   const whole = entry.settings.get(setting);
   const parts = new Map(partsOf(entry, setting));
   if (parts.has(name)) return true;
-  // An author of 0 marks the default settings of a new bucket, which have removed nothing.
+  // `by` is the member that has changed the setting. It is 0 for the defaults of a new bucket, from which nobody has
+  // removed a rule or index.
   if (whole === undefined || whole.by === 0) return false;
   return parts.size === 0 || [...jsonByName(JSON.parse(whole.json)).keys()].some((each) => !parts.has(each));
 }

@@ -49,7 +49,8 @@ export class TableDefinitions {
     const setting = entry.settings.get(SETTING);
     if (setting === undefined) this.#revisions.delete(bucket);
     else this.#revisions.set(bucket, setting.stamp);
-    // The definition is Base64, so its JSON has no escapes.
+    // The table's definition is stored as a JSON string. It is Base64 and so has no escapes, and removing the quotes is
+    // enough to decode that string.
     const definition = setting?.json.slice(1, -1);
     if (definition === this.#byBucket.get(bucket)) return;
     if (definition === undefined) this.#byBucket.delete(bucket);

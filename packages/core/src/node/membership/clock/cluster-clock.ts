@@ -76,7 +76,7 @@ export class ClusterClock implements Clock {
   readonly #startedMs: number;
   #agreedSinceMs: number;
   #waiting: (() => void)[] | undefined = [];
-  /** Whether this node has adopted the time of a member that was already running. */
+  /** Whether this node, after its start, has adopted the cluster's time from a member that was already running. */
   wasTold = false;
   /**
    * Whether there is no time on which a majority of the live members' clocks agrees. A clock that differs from the
@@ -241,7 +241,8 @@ export class ClusterClock implements Clock {
     if (clusterMs > 0) this.#toldMs ??= clusterMs - heardAtMs;
     const behindMs = heardAtMs + (this.#offsetMs ?? -Infinity) - (clusterMs || wallMs);
     if (behindMs > limits.clockSkewMaxMs) this.#agreedSinceMs = heardAtMs;
-    // A reading that confirms the cluster's time can wait for the next round, which compares all clocks anyway.
+    // Compare all members' clocks again, unless this reading of a member's clock agrees with the cluster's time. Such a
+    // reading can wait for the next gossip round, which compares them anyway.
     const confirms = this.#isProven && Math.abs(offsetMs - (this.#offsetMs as number)) <= limits.clocksApartMs;
     if (!confirms) this.#judge();
     this.#standStillAt(clusterMs, heardAtMs);
@@ -270,7 +271,8 @@ export class ClusterClock implements Clock {
     this.#judgedMs = ownMs;
     const readings = [{ offsetMs: ownMs, doubtMs: 0 }, ...this.#heardOthers(nowMs)];
     const members = this.#others.length + 1;
-    // If all other members are down or unreachable, this machine's clock alone does not count as a majority.
+    // If the cluster has other members but all are down or unreachable, this machine's clock alone does not count as a
+    // majority that can decide the cluster's time.
     const isCutOff = members === 1 && this.#members > 1;
     const agreedMs = isCutOff ? undefined : agreedOffset(readings, members, limits.clocksApartMs);
     this.isTied = agreedMs === undefined;
@@ -294,9 +296,10 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * Returns the offset of the cluster's time for the case that no majority of the clocks agrees closely. It stays as it
-   * is, unless most clocks roughly agree on a time that is far from it. Clocks without NTP may never agree more closely
-   * than that.
+   * Returns the cluster's time, as an offset from this machine's monotonic time, for the case that no majority of the
+   * members' clocks agrees closely. The offset stays as it is, unless most clocks agree roughly (within
+   * `clockSkewMaxMs`) on a time that is far from it. Rough agreement must be enough, because clocks without NTP may
+   * never agree closely.
    */
   #unlessFarOff(readings: readonly ClockReading[], members: number): number | undefined {
     const roughMs = members > 1 ? agreedOffset(readings, members, limits.clockSkewMaxMs) : undefined;
@@ -325,7 +328,8 @@ export class ClusterClock implements Clock {
   #know(): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;
-    // Each callback runs from its own timer and not inside this call, because these callbacks start clients' requests.
+    // These callbacks have waited for the cluster's time to become known, and start clients' requests. So each runs
+    // from its own timer, and not in the middle of the call that has determined the time.
     for (const run of waiting) this.after(0, run);
   }
 }

@@ -15,8 +15,9 @@ const LOOKS_PER_ROUND = 4;
  */
 const STALL_MS = 150;
 /**
- * After a pause, the requests that have piled up count as read once a timer of this length fires on time, and nothing
- * was taken from the network's queues meanwhile. They count as read after {@link READING_MAX_MS} at the latest.
+ * While this process is paused, requests pile up in its sockets. Afterwards it assumes that it has read them all once a
+ * timer of this length fires on time, and no waiting connection or request was taken in meanwhile. It assumes so after
+ * {@link READING_MAX_MS} at the latest.
  */
 const READING_STEP_MS = 50;
 const READING_MAX_MS = 1_000;
@@ -33,7 +34,7 @@ export class Pauses {
    */
   #readAtMs = -Infinity;
   #waiting: (() => void)[] = [];
-  /** Called when the timer has been late by {@link STALL_MS}. */
+  /** Called when this process has stalled briefly, which shows in a periodic timer that is late by {@link STALL_MS}. */
   onStall: () => void = () => {};
 
   constructor(
@@ -71,8 +72,8 @@ export class Pauses {
   notice(): void {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.#dueMs <= limits.pauseMs) return;
-    // If the process is still reading the requests that piled up during an earlier pause, this pause delays the same
-    // requests, so the two count as one.
+    // `#readAtMs` is Infinity while the process is still reading the requests that piled up during an earlier pause. A
+    // new pause then delays the same requests, so it counts as a continuation of the earlier one.
     if (this.#readAtMs !== Infinity) {
       this.#stoodAtMs = this.#dueMs;
       this.#readAtMs = Infinity;
@@ -108,9 +109,9 @@ export class Pauses {
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
-    // A punctual timer alone does not show that everything was read. Node.js accepts only one connection in each turn
-    // of the event loop, and on a busy machine very few turns may pass before the timer. So the network's counter must
-    // be unchanged too.
+    // A punctual timer alone does not show that all requests that piled up during a pause were read. Node.js accepts
+    // only one connection in each turn of the event loop, and on a busy machine very few turns may pass before the
+    // timer. So `queued`, which counts the waiting connections and requests that were taken in, must be unchanged too.
     const { queued } = this.network;
     this.clock.after(READING_STEP_MS, () => {
       this.notice();

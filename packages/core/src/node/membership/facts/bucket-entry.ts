@@ -1,6 +1,7 @@
 /**
- * What one member publishes about a bucket: its settings, each with the timestamp of its last change, and its deletion.
- * Merging is commutative, associative and idempotent, so changes of different settings never undo each other (I230).
+ * A bucket's *entry* is what one member gossips about that bucket: its settings, each with the timestamp of its last
+ * change, and its deletion. The members' entries are merged setting by setting, and that merge is commutative,
+ * associative and idempotent. So changes of different settings never undo each other (I230).
  */
 import { MalformedError, type Reader, type Writer } from "../../../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../../base/hlc.js";
@@ -22,11 +23,11 @@ export interface BucketEntry {
   /** The timestamp of the bucket's deletion: the versions of its keys with a timestamp up to this one are deleted. */
   readonly deletedAt: Stamp;
   /**
-   * Settings with a timestamp up to this one were deleted with the bucket. It is higher than `deletedAt` if a clock was
-   * ahead when a setting was changed.
+   * The bucket's settings with a timestamp up to this one were deleted with the bucket. This is normally the time of
+   * the deletion, `deletedAt`. It is higher if a setting had a later timestamp, because a clock was ahead.
    *
-   * Once the deleted keys have been removed, `deletedAt` is cleared, and this field keeps the deletion's timestamp for
-   * as long as earlier writes may be retried.
+   * Once the bucket's keys have been removed, `deletedAt` is cleared. This field then keeps the deletion's timestamp
+   * for as long as writes from before the deletion may be retried.
    */
   readonly resetAt: Stamp;
 }
@@ -37,11 +38,11 @@ export interface BucketEntry {
  */
 export interface BucketSlot extends BucketEntry {
   /**
-   * A counter that the member raises whenever it writes any of its slots. If a slot's serial goes down, the member was
-   * started from an old copy of its data directory.
+   * A counter that the member raises whenever it publishes any of its facts about buckets (*slots*). If gossip brings a
+   * lower serial for a slot than before, the member was started from an old copy of its data directory.
    */
   readonly serial: number;
-  /** The name of the bucket that this slot describes; empty if the slot is free. */
+  /** The name of the bucket that this fact describes. Empty if the fact is unused, and free for another bucket. */
   readonly bucket: string;
 }
 
@@ -54,8 +55,8 @@ export function mergeEntries(a: BucketEntry, b: BucketEntry): BucketEntry {
     const known = settings.get(name);
     if (setting.stamp > resetAt && (known === undefined || isNewer(setting, known))) settings.set(name, setting);
   }
-  // A change of a whole setting, such as `indexes`, drops the older changes of its parts, such as `indexes byDue`
-  // (setting-parts.ts).
+  // A bucket's indexes and merge rules can be set all together (the setting `indexes`) or one at a time (such as
+  // `indexes byDue`, see setting-parts.ts). Setting them all together drops the older changes of single ones.
   for (const [name, { stamp }] of settings)
     if (stamp < (settings.get(name.split(" ", 1)[0] as string)?.stamp ?? NO_STAMP)) settings.delete(name);
   return { settings, deletedAt: Math.max(a.deletedAt, b.deletedAt) as Stamp, resetAt };

@@ -33,8 +33,9 @@ const ownPrefix = "own/";
 const originPrefix = "origin/";
 const YEAR_2026_SECONDS = 1_767_225_600;
 /**
- * How long a fact that governs requests (see `watch`) waits for the disk before it takes effect anyway. This is well
- * below the second for which the node that made the change waits for each member.
+ * A gossiped fact normally takes effect only when it is on this node's disk. An urgent one, such as a bucket's settings
+ * (see `watch`), waits at most this long for the disk. That is well below the one second for which the node that made
+ * the change waits for each member to confirm it.
  */
 const URGENT_WAIT_MS = 250;
 
@@ -74,7 +75,8 @@ export class FactStore {
   readonly #watches: Watch[] = [];
   readonly #ackWatches: ((from: number, ack: Ack) => void)[] = [];
   /**
-   * The names of facts that are not on disk yet. They are not used: otherwise a restart could return to an older ring.
+   * The names of the gossiped facts that have arrived but are not on disk yet. The node does not act on these facts:
+   * otherwise a crash could take it back to an older ring than the one that it had already used.
    */
   readonly #unkept = new Set<string>();
   /**
@@ -84,8 +86,9 @@ export class FactStore {
   #waiting: readonly News[] = [];
   #newsCount = 0;
   /**
-   * For each urgent fact that was passed to the watchers before it was on disk, the `number` of the message (`News`)
-   * that brought it. Values of that fact from this or an earlier message are not passed to them again.
+   * Urgent facts, such as bucket settings, may take effect before they are on disk. For each fact that did, this has
+   * the sequence number of the gossip message that brought it (`News.number`). When this or an earlier message reaches
+   * the disk later, its value of that fact is not reported to the watchers again.
    */
   readonly #toldEarly = new Map<string, number>();
 
@@ -147,8 +150,8 @@ export class FactStore {
   }
 
   /**
-   * The write that stores one of this node's own facts. A node that founds a cluster writes its first facts together
-   * with its identity.
+   * Returns the metadata write that stores one of this node's own facts. A node that bootstraps a cluster needs it,
+   * because it stores its first facts in one batch with its identity.
    */
   static ownMeta(primitives: Primitives, key: string, value: Uint8Array): MetaWrite {
     const name = ownPrefix + key;
@@ -233,8 +236,9 @@ export class FactStore {
   }
 
   /**
-   * Whether a change takes effect even if it cannot be written to disk. The withdrawal of a fact never does: this
-   * member may have to publish the lost fact itself, and needs its disk for that (I80).
+   * Whether a change of a gossiped fact takes effect even if it cannot be written to disk, because a watcher has
+   * declared such facts urgent. The disappearance of a fact is never urgent. It means that the author has lost the
+   * fact, so this member may have to publish it instead, and needs its disk for that (I80).
    */
   #isUrgent({ key, value }: Change): boolean {
     return value !== undefined && this.#watches.some(({ prefix, isUrgent }) => isUrgent && key.startsWith(prefix));
@@ -281,7 +285,8 @@ export class FactStore {
     const cancel = hasUrgent ? clock.after(URGENT_WAIT_MS, () => this.#tellUrgent(more)) : undefined;
     storage.apply({ meta }, (error) => {
       cancel?.();
-      // After a failed fsync the node exits. Gossip brings these facts again after the restart.
+      // The fsync has failed, so the node exits and need not retry the write. Gossip brings these facts again after the
+      // restart.
       if (error === "failed") return;
       if (error === "full") this.#waiting = [...all, ...this.#waiting];
       else for (const news of all) this.#kept(news);

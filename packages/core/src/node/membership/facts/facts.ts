@@ -32,11 +32,15 @@ export const memberPrefix = "fact/member/";
  * bucket's name follows it.
  */
 export const bucketPrefix = "fact/bucket/";
-/** The prefix of a member's numbered facts about buckets. Each has one {@link BucketSlot} as its value. */
+/**
+ * The prefix of the facts in which a member gossips buckets' settings and deletions. Each such fact has a number after
+ * the prefix, and describes one bucket ({@link BucketSlot}).
+ */
 export const slotPrefix = "fact/buckets/";
 /**
- * A member publishes this fact to say that its release understands the facts under `slotPrefix`, confirms when facts
- * are on its disk (decision 61), and reads states of format 3.
+ * A member publishes this fact to announce three abilities of its release. It understands the facts about buckets under
+ * `slotPrefix`. It can confirm to another member that an administrative change is on its disk (decision 61). And it can
+ * decode keys' states in the binary format 3.
  */
 export const adminKey = "fact/admin";
 /**
@@ -45,15 +49,16 @@ export const adminKey = "fact/admin";
  */
 export const upgradedKey = "fact/upgraded";
 /**
- * A member publishes this fact to say that it supports the messages of protocol 3 and the journal of deduplication
- * records. `allProtocol3Key` says that all members do.
+ * A member publishes this fact to say that it supports version 3 of the peer protocol, and the journal of deduplication
+ * records. The fact under `allProtocol3Key` says that all members do.
  */
 export const protocol3Key = "fact/protocol3";
 export const allProtocol3Key = "fact/all-protocol3";
 export const protocol4Key = "fact/protocol4";
 /**
- * This fact has the time from which concurrent edits of a value expire together in this cluster, and no longer each by
- * itself. If several members publish it, the earliest time counts.
+ * Concurrent edits of a JSON value all expire at the latest of their expiry times, while in release 0.3 each expired at
+ * its own. This fact has the time from which the newer rule applies in this cluster. If several members publish it, the
+ * earliest time counts.
  */
 export const sharedExpiryKey = "fact/shared-expiry";
 export const protocol5Key = "fact/protocol5";
@@ -116,8 +121,9 @@ export interface AddressFact {
   /** `host:port` of the HTTP API. */
   readonly http: string;
   /**
-   * The start of the member at which it published this address (last), preceded by its earlier starts for which the
-   * cluster has not confirmed that its data directory is not an old copy.
+   * Identifies starts of the member's process, so that other members can recognize copies of its data directory. The
+   * last one is the start that has published this address. Before it come the earlier starts for which the cluster has
+   * never ruled out that they ran on an old copy.
    */
   readonly starts: readonly StartMark[];
 }
@@ -127,11 +133,11 @@ export interface BucketFact {
   readonly conflicts: ConflictMode;
   readonly r: QuorumArg;
   readonly w: QuorumArg;
-  /** Absent if values do not expire by default. */
+  /** The default time to live of the bucket's values. Absent if they do not expire by default. */
   readonly ttlSeconds?: number;
   /**
-   * Whether the fact only repeats the bucket's merged settings for members of release 0.1, and so is not a change.
-   * Those members ignore this flag.
+   * True if this fact records no change of the bucket's settings. It only repeats the settings in effect, in the old
+   * format that members of release 0.1 can read. Those members ignore this flag.
    */
   readonly isMirror?: boolean;
 }
@@ -142,13 +148,13 @@ export interface RingState {
   readonly syncing: number;
   /** The digest of all assignments that the member knows. */
   readonly assignments: bigint;
-  /** The number of partitions whose owners still differ from those in its ring. */
+  /** The number of partitions whose current owners are not yet those that the reporting member's ring gives them. */
   readonly changing: number;
 }
 
 /**
- * The work that a member still has to do for others. Times are milliseconds since the epoch by its wall clock, or 0 if
- * there is nothing to do.
+ * A member's report of its unfinished work: the hints that it has yet to deliver, and the partitions that it has yet to
+ * receive. Times are milliseconds since the epoch by its wall clock, or 0 if there is no such work.
  */
 export interface BacklogFact {
   readonly hints: number;

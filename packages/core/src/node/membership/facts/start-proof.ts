@@ -39,8 +39,9 @@ export class StartProof {
   }
 
   /**
-   * Returns the signed mark that this start publishes by gossip. `boot` is the start's current number, which the node
-   * raises if it must override a false claim of a later start.
+   * Returns the number and the random id of this start of the node, signed with its data directory's key, for
+   * publishing by gossip. The number is passed as `boot` because it can change: the node raises it to override another
+   * member's false claim that it has had a later start.
    */
   entry(boot: number): Uint8Array {
     return this.#sign({ boot, start: this.#current.start });
@@ -56,8 +57,9 @@ export class StartProof {
   }
 
   /**
-   * Whether the signed mark of a start comes from a process on a copy of this data directory. Unlike {@link judge},
-   * this also compares it with starts that were confirmed long ago.
+   * Whether `mark`, the signed number and random id of a start in this node's name, comes from a process on another
+   * copy of this data directory. {@link judge} compares it only with the current start and the unconfirmed ones before
+   * it. This method also compares it with the directory's older starts.
    */
   isOfCopy(mark: Uint8Array): boolean {
     const { starts, history = [] } = this.#options;

@@ -1,6 +1,7 @@
 /**
- * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise once
- * a minute. So the gossip of an idle cluster carries little but heartbeats.
+ * Decides when a member reports its backlog (undelivered hints and unfinished transfers of partitions) to the others:
+ * in the next gossip round after a change, and otherwise once a minute. So the gossip of an idle cluster carries little
+ * but heartbeats.
  */
 import type { Clock } from "../../../ports/clock.js";
 import type { BacklogFact } from "../facts/facts.js";
@@ -11,8 +12,9 @@ export type Backlog = Omit<BacklogFact, "reportedAtMs">;
 export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
 
 /**
- * An unchanged backlog is reported again after this time. If the member later goes down, its last report shows up to
- * when it had delivered all its hints, and tombstones from before that time can be removed without it (decision 23).
+ * A member reports its backlog of undelivered hints again after this time, even if it is unchanged. If the member later
+ * goes down, its last report shows up to which time it had delivered all its hints. Tombstones from before that time
+ * can then be removed without waiting for that member (decision 23).
  */
 const REPEATED_AFTER_MS = 60_000;
 

@@ -39,7 +39,7 @@ export class Contact {
     return this.#hasMet;
   }
 
-  /** This node's address before this start, if it has changed. */
+  /** The address that this node had before its current start. Undefined if its address has not changed. */
   get former(): Address | undefined {
     return this.#former;
   }

@@ -26,8 +26,8 @@ export class DiskReport {
   ) {}
 
   /**
-   * Returns the report about this node's disk for this gossip round. Returns undefined if the disk is making progress
-   * and the others already know that.
+   * Returns the report to gossip in this round, which says for how long this node's disk has made no progress. Returns
+   * undefined if the disk is making progress and the last report has already said so.
    */
   due(stalledMs: number): Uint8Array | undefined {
     const isStalled = stalledMs >= limits.diskStallMs;

@@ -18,8 +18,8 @@ import type { ClusterClock } from "../clock/cluster-clock.js";
 import type { FactStore } from "../facts/fact-store.js";
 
 /**
- * The delay before an extra gossip round for important news, such as new members or owners. It lets several changes
- * share one round, which goes to `SPREAD_FANOUT` members.
+ * The delay before an extra gossip round for important news, such as new members or owners. The delay lets several
+ * changes share one such round, which contacts `SPREAD_FANOUT` members.
  */
 const SPREAD_DELAY_MS = 20;
 const SPREAD_FANOUT = 6;
@@ -36,7 +36,9 @@ export interface RoundsOptions {
   readonly addressOf: (instance: number) => Address | undefined;
   /** Called at the start of each round. `lateMs`: by how much the round was delayed. */
   readonly onRound: (lateMs: number) => void;
-  /** Called for each peer that a regular round has asked. */
+  /**
+   * Called for each peer to which a periodic gossip round has sent its opening message. Extra rounds do not call it.
+   */
   readonly onAsked: (peer: Address) => void;
 }
 

@@ -48,15 +48,15 @@ export class Liveness {
   }
 
   /**
-   * This node's own round was late, because its process was paused. It could not receive heartbeats during that time,
-   * so the time does not count as silence of the others.
+   * Tells the failure detector that this node's own gossip round was late, because its process was paused. It could not
+   * receive heartbeats during that time, so the time does not count as silence of the other members.
    */
   wasLate(lateMs: number): void {
     this.#lateMs = lateMs > this.#options.gossipIntervalMs / 2 ? lateMs : 0;
     if (this.#lateMs > 0) this.#detector.observerStalled(lateMs);
   }
 
-  /** Whether the instance has sent a heartbeat since this node's start. */
+  /** Whether gossip has brought this node a heartbeat of the member with this instance id, since this node's start. */
   wasHeard(instance: number): boolean {
     return this.#detector.lastHeard(instance) !== undefined;
   }

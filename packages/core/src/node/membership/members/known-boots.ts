@@ -1,6 +1,7 @@
 /**
- * Remembers how often the data directories of other members were started. If two starts have the same number but
- * different random bits, there are two copies of one folder (I55, decision 25).
+ * Remembers how often the data directories of other members were started. Each start has a number and a random id. If
+ * two starts of a member have the same number but different ids, they ran on two copies of its directory (I55, decision
+ * 25).
  */
 import { equalBytes } from "../../../base/bytes.js";
 import { limits } from "../../../base/limits.js";
@@ -17,7 +18,7 @@ export class KnownBoots {
    * them (start-proof.ts).
    */
   readonly #marks = new Map<number, readonly Uint8Array[]>();
-  /** Instances whose data directory was copied. */
+  /** The instance ids of the members that are known to have been started on two copies of their data directory. */
   readonly #copied = new Set<number>();
   readonly #bootOf: (instance: number) => number | undefined;
 
@@ -47,9 +48,12 @@ export class KnownBoots {
   }
 
   /**
-   * Tells whether a node that reports these `starts` runs on an old copy of its data directory. `later`: it does,
-   * because this member knows a later start of the instance, or a start of another copy. `fine`: nothing suggests that.
-   * `unknown`: this member knows no start of the instance.
+   * Tells whether a starting member runs on an old copy of its data directory. `starts` has the numbers and random ids
+   * of its latest starts, as it reports them. The results are:
+   *
+   * - `later`: it does, because this node knows a start of it with a higher number, or one from another copy.
+   * - `fine`: nothing suggests that.
+   * - `unknown`: this node knows no start of that member.
    */
   judge(instance: number, starts: readonly StartMark[]): StartAnswer {
     const known = this.#bootOf(instance);

@@ -62,7 +62,10 @@ export class MemberLog {
     return [...this.#events].filter(([id]) => !published.has(memberPrefix + id)).map(([, event]) => event);
   }
 
-  /** Why this instance is not a member any more. Undefined for a member, and for an unknown instance. */
+  /**
+   * Returns the text with which to refuse a connection from an instance that is no longer a member: it was removed or
+   * replaced, or another node has got its name. Undefined for a current member, and for an unknown instance.
+   */
   refusalOf(name: string, instance: number): string | undefined {
     const member = this.#ring.members.find((each) => each.name === name);
     if (member?.instance === instance) return undefined;

@@ -18,7 +18,10 @@ import { MemberLog } from "./member-log.js";
 export interface MemberTableOptions {
   readonly environment: Environment;
   readonly facts: FactStore;
-  /** Receives the timestamps of membership events, so that this node's next timestamps exceed them. */
+  /**
+   * This node's hybrid logical clock. It is told the timestamps of membership events, so that its next timestamps
+   * exceed them.
+   */
   readonly hlc: HybridClock;
   /** Called when the ring has changed. */
   readonly onRing: (ring: Ring) => void;
@@ -28,8 +31,8 @@ export class MemberTable {
   readonly #options: MemberTableOptions;
   readonly #log: MemberLog;
   /**
-   * What this node knows about the starts of the other members, by which it recognizes old copies of their data
-   * directories.
+   * How often each other member's process has been started, as far as this node knows. A member that later reports
+   * fewer starts runs on an old copy of its data directory.
    */
   readonly boots: KnownBoots;
   #members = new Map<string, Member>();
@@ -38,11 +41,11 @@ export class MemberTable {
   #removed = new Set<string>();
   readonly #addresses = new Map<number, facts.AddressFact>();
   /**
-   * The gossiped addresses and signed records of starts that were already processed. They are recognized by reference,
-   * because gossip keeps the same byte array until a fact changes.
+   * The values of the gossiped facts about members' addresses and starts that this table has already processed. They
+   * are recognized by reference, because gossip keeps the same byte array until a fact changes.
    */
   readonly #read = new WeakSet<Uint8Array>();
-  /** The highest timestamp of the events that this node has written or is writing. */
+  /** The highest timestamp of the membership events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
   /** Events that this node is publishing instead of their author. */
   readonly #republishing = new Set<string>();
@@ -140,7 +143,10 @@ export class MemberTable {
     return this.boots.judge(instance, starts);
   }
 
-  /** Why this instance is not a member any more. Undefined for a member, and for an unknown instance. */
+  /**
+   * Returns the text with which to refuse a connection from an instance that is no longer a member, for example because
+   * it was removed or replaced. Undefined for a current member, and for an unknown instance.
+   */
   refusalOf(name: string, instance: number): string | undefined {
     return this.#log.refusalOf(name, instance);
   }
@@ -176,8 +182,9 @@ export class MemberTable {
   understand(): void {
     const { environment, facts: store, hlc } = this.#options;
     const { primitives, clock } = environment;
-    // The signed records of starts are read first. A start publishes its record before its address, so the proof is
-    // then at hand if a new address reveals a copy.
+    // At each start, a member publishes a signed record of that start, and then its address. Process them in the same
+    // order. If a new address reveals that the member's data directory was copied, the signed record that proves it is
+    // then already known.
     for (const { instance, value } of this.#unread(START_KEY)) this.boots.heardMark(instance, value);
     for (const { instance, value } of this.#unread(facts.addressKey)) {
       const address = facts.decodeAddressFact(primitives, value);
@@ -205,8 +212,8 @@ export class MemberTable {
   }
 
   /**
-   * Publishes an event instead of its author, which has lost it. Otherwise members that join later would have another
-   * ring, and so would this node after its next start.
+   * Publishes a membership event in place of the member that wrote it, which has lost it. Otherwise nobody would gossip
+   * the event. Members that join later would then compute another ring, and so would this node after its next start.
    */
   #republish(event: MembershipEvent): void {
     const id = membershipEventId(event);

@@ -25,7 +25,8 @@ export const OLD_MEMBERS_STEPS = `upgrade all members to 0.3 first, or stop all 
 export function oldMemberRefusal(gossip: Pick<GossipState, "get">, hello: Hello): string | undefined {
   if (hello.role !== "member" || hello.protocol !== undefined) return undefined;
   const has = (key: string): boolean => gossip.get(hello.instance, key) !== undefined;
-  // A member publishes its protocols before its address. Without an address, its facts have not arrived yet.
+  // A member publishes the facts about its protocol versions before its address. So if its address is unknown, a
+  // missing `protocol3Key` may just not have arrived yet, and does not show an old release.
   if (!has(addressKey) || has(protocol3Key)) return undefined;
   return `${hello.name} runs kvorum 0.2 or earlier, which cannot work with this member, kvorum ${RELEASE}: stop ${hello.name}, and start it with ${RELEASE}; see docs/guide/upgrading.md`;
 }

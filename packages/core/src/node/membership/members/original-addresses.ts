@@ -15,8 +15,9 @@ export const addressesMetaName = "addresses";
 
 const addressRecord = fields({
   /**
-   * The addresses that the members had before this node changed its address. If a copy of the data directory has run
-   * elsewhere before it is restored as a new cluster, these are its only record of the original's addresses.
+   * The addresses that the members had before this node changed its own address. A copy of a data directory may be
+   * started elsewhere, and only later be restored as a new cluster. These are then its only record of where the
+   * original cluster runs, which the restored node must not connect to.
    */
   former: list(string),
   /**
@@ -63,9 +64,10 @@ export class OriginalAddresses {
   }
 
   /**
-   * Called with this node's address before it sends anything. If the address has changed since the last start, the
-   * members' known addresses are stored as `former`. A restored data directory keeps the record that the restore has
-   * written.
+   * Called with this node's address before it sends anything. If the address has changed since the last start, this
+   * data directory may be a copy. The members' addresses known so far are then stored (as `former`), so that a later
+   * restore of the directory as a new cluster knows where the original runs. A directory that was already restored
+   * keeps the addresses that the restore has stored.
    */
   noteStartAt(address: Address): void {
     const { primitives, storage, record, instance } = this.#options;
@@ -79,9 +81,9 @@ export class OriginalAddresses {
   }
 
   /**
-   * Whether this node must not dial the address, because the original cluster may be running there. A seed is dialled
-   * anyway if the node has no other kind of seed, because the other members may have been restored at the original's
-   * addresses.
+   * Whether this node must not connect to the address, because the cluster from which its own was restored may still be
+   * running there. The exception is one of its seeds, if all its seeds are addresses of that original cluster. The
+   * other members may then have been restored at those addresses, and could not be found otherwise.
    */
   isAvoided(address: Address): boolean {
     if (!this.mayBeOriginal(address)) return false;

@@ -8,8 +8,8 @@ import { fail } from "../../../base/failure.js";
 import { refusalWords } from "../../../wire/refusal.js";
 
 /**
- * The error that a member gives clients after it has left the cluster. The other members then only accept its requests
- * for a single eventually consistent key, and ignore all others.
+ * The error that a node gives its clients after it has left the cluster. From then on, the remaining members ignore all
+ * requests from that node, except those for a single eventually consistent key.
  */
 export const HAS_LEFT = fail("stopping", "this node has left the cluster; ask another node");
 
@@ -27,14 +27,17 @@ export const refusals = {
   second: (name: string): string => `${SECOND} as ${name}, through another member; ${advice.nameTaken}`,
   removed: (name: string): string => `${REMOVED}${name} was removed from the cluster; ${advice.formerMember}`,
   /**
-   * The refusal for a process that runs on a copy of a member's data directory. `proof` is a value that only a process
-   * with the same directory's key can compute (start-proof.ts). It is empty if the node has detected the copy itself.
+   * The text for refusing a process that runs on a copy of a member's data directory. `proof` lets that process verify
+   * the claim: it is a value that only a process with the same directory's secret key can compute (start-proof.ts). It
+   * is empty if a node has found out by itself that it runs on a copy.
    */
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process is running, or was started later, as the same member ${name}; the data directory ` +
     `was copied or restored${proof && ` (${proof})`}`,
   /**
-   * Unlike the refusals above, `otherCopy` and `stillConnected` do not begin with words that the refused node acts on.
+   * The text for refusing a member of a second cluster that runs on copies of this cluster's data directories. A
+   * refused node recognizes some refusals by their first words, and exits. This text and `stillConnected` begin with no
+   * such words.
    */
   otherCopy: (name: string, address: string): string =>
     `${name} at ${address} belongs to another copy of this cluster: the data directories were copied, and both copies ` +

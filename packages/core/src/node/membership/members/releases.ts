@@ -29,8 +29,8 @@ interface Upgraded {
    */
   readonly atMs: number;
   /**
-   * Whether the member that published this fact was upgraded directly from release 0.2 or earlier, at the start at
-   * which it published it.
+   * Whether the member that published this fact had just been upgraded from release 0.2 or earlier, without running 0.3
+   * in between.
    */
   readonly isDirect: boolean;
 }
@@ -38,7 +38,10 @@ interface Upgraded {
 export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
   #sharedFromMs: number | undefined;
-  /** A cache for `timeOfRelease02`, which every read needs. The result changes only with `upgrades` and `ring`. */
+  /**
+   * A cache for `timeOfRelease02`, the period in which this cluster ran release 0.2, which every read needs. It is
+   * stored with the two inputs from which it was computed, and is valid as long as they are unchanged.
+   */
   #last: { readonly upgrades: readonly Upgraded[]; readonly ring: Ring; readonly time: TimeOfRelease02 } | undefined;
 
   /** `isDirect` says whether this node's data directory was last used by a release before 0.3. */
@@ -59,10 +62,12 @@ export class Releases {
    */
   start(): void {
     const { facts, clock, isDirect } = this;
-    // If this disk refuses a fact, another member or the next start publishes it.
+    // Errors are ignored: if this node's disk refuses one of these facts, another member publishes it, or this node
+    // does at its next start.
     if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
-    // The time at which the upgrade from 0.3 begins is normally recorded when a data directory is migrated. A new node
-    // that joins members of 0.3 has nothing to migrate, so it records the time here.
+    // From the upgrade of a cluster of release 0.3 on, concurrent edits of a value expire together, and no longer each
+    // at its own time. The time of that upgrade is normally recorded when a data directory is migrated. A new node that
+    // joins members of 0.3 has nothing to migrate, so it records the time here.
     const isOther = ({ instance }: { readonly instance: number }): boolean => instance !== facts.options.instance;
     const isBeside03 = facts.entries(protocol3Key).some(isOther) && !facts.entries(protocol4Key).some(isOther);
     if (isBeside03 && facts.entries(sharedExpiryKey).length === 0)
@@ -99,14 +104,15 @@ export class Releases {
    */
   get timeOfRelease02(): TimeOfRelease02 | undefined {
     const upgrades = this.#earliestFirst;
-    // The earliest of the members' facts counts, because a member that returns after the upgrade may add a much later
-    // one.
+    // Several members may have published when the cluster stopped running release 0.2. The earliest time counts,
+    // because a member that comes back long after the upgrade may publish a much later one.
     const { atMs: until, isDirect } = upgrades[0] ?? { atMs: limits.wallMsMax, isDirect: this.isDirect };
     if (until === 0) return undefined;
     const { ring } = this.memberTable;
     if (this.#last?.upgrades !== upgrades || this.#last.ring !== ring) {
-      // Release 0.3 on a single node did not record the end of 0.2 at once. So a version is certain to be from 0.2 only
-      // if the cluster had several members from its time until `until`.
+      // `until` is the recorded end of release 0.2. A cluster of a single node may have run 0.3 for a while before it
+      // recorded that. So a version is certain to be from 0.2 only if the cluster had several members from the
+      // version's timestamp until `until`, or if it skipped 0.3 (`isDirect`).
       const certainFrom = isDirect ? 0 : severalMembersSince(ring, until);
       this.#last = { upgrades, ring, time: { certainFrom, until } };
     }
@@ -120,8 +126,10 @@ export class Releases {
   addedTo(merging: string | undefined): string | undefined {
     const time = this.timeOfRelease02;
     const fromMs = this.sharedExpiryFromMs;
-    // `fromMs` is in the future on a node that serves a backup, because its clock shows the time of the backup. Such a
-    // node returns edits that have expired since, and the reader needs `fromMs` so that it does not extend their lives.
+    // From the time `fromMs` on, concurrent edits of a value all live as long as the longest-lived of them. Edits that
+    // had expired before then stay expired, and reads normally leave them out. But a node that serves a backup sets its
+    // clock to the time of the backup, which may be before `fromMs`, and still returns such edits. The client then
+    // needs `fromMs`, so that it does not extend their lives.
     const known =
       fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;
     if (time === undefined) return known;

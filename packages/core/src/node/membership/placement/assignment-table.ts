@@ -53,8 +53,8 @@ export class AssignmentTable {
   }
 
   /**
-   * Reads the assignments from disk. A damaged block is dropped, because the other members will send its assignments
-   * again.
+   * Reads the partitions' assignments from disk, where they are stored in blocks of neighbouring partitions. A damaged
+   * block is dropped, because the other members will send its assignments again.
    */
   static load(options: AssignmentTableOptions, done: (table: AssignmentTable, damaged: number) => void): void {
     loadBlocks(options, "owners/", (known, damaged) =>

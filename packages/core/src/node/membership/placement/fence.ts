@@ -37,17 +37,17 @@ export class Fence {
 
   /**
    * Whether a request was made with the same epoch of the partition's assignment that this node has. A replica that has
-   * waited for its disk checks this again before it responds: the owners may have changed meanwhile, so that a transfer
-   * has already gone past the key, or the sweeper has deleted it.
+   * waited for its disk checks this again before it responds, because the owners may have changed meanwhile. A new
+   * owner may then already have copied the key without this write, or this node may have deleted its copy.
    */
   serves(partition: number, by: Pick<AssignmentEpoch, "epoch">): boolean {
     return this.#options.table.record(partition).epoch === by.epoch;
   }
 
   /**
-   * Whether this node may store and acknowledge a state that `member` has sent to it as an owner. It must own the
-   * partition, have the request's epoch, and know that its assignment is not outdated ({@link isVouchedFor}). The
-   * request itself shows that, if `member` is an owner too.
+   * Whether this node, as an owner of the partition, may store and acknowledge a state that `member` has sent. This
+   * node must own the partition, have the same epoch as the request, and know that its assignment is not outdated
+   * ({@link isVouchedFor}). If `member` is an owner too, its request with the same epoch is enough evidence of that.
    */
   admits(partition: number, by: Pick<AssignmentEpoch, "epoch">, member: string): boolean {
     if (!this.#options.placements.isOwner(partition) || !this.serves(partition, by)) return false;
@@ -62,9 +62,12 @@ export class Fence {
   }
 
   /**
-   * Called when `member` has refused a request because its epoch differs. If the member's assignment is newer, this
-   * node stores it. Otherwise it sends the member its own. `done` receives false if that has failed. The caller then
-   * plans the request anew if this node's epoch has changed, and otherwise just sends it again.
+   * Called when `member` has refused a request because it has a different epoch of the partition's assignment. If the
+   * member's assignment is newer, this node stores it. Otherwise this node sends its own assignment to the member.
+   * `done` receives false if that has failed.
+   *
+   * After a success, the caller chooses the request's replicas anew if this node's epoch has changed, and otherwise
+   * just sends the request again.
    */
   reconcile(member: string, partition: number, { records }: Fenced, done: (isLevel: boolean) => void): void {
     const { environment, peers, table, placements } = this.#options;
@@ -86,9 +89,9 @@ export class Fence {
   }
 
   /**
-   * Whether this node can trust its assignment of the partition enough to acknowledge writes as an owner (I312). A new
-   * instance gets its assignments from the member that admitted it, and they may be outdated. So until it has merged
-   * the partition's data, it needs to have seen another owner use the same epoch.
+   * Whether this node can trust its assignment of the partition enough to acknowledge writes as an owner (I312). A node
+   * that has just joined got its assignments from the member that admitted it, and they may be outdated. So until it
+   * has copied the partition's data from the other owners, it must have seen another owner use the same epoch.
    */
   isVouchedFor(partition: number): boolean {
     const { placements, synced } = this.#options;

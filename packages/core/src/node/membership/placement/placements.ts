@@ -31,8 +31,8 @@ export class Placements {
   readonly #options: PlacementsOptions;
   #known: (KnownPlacement | undefined)[];
   /**
-   * Interns placements, so that partitions with equal placements share one object. There are few distinct ones, so they
-   * stay in the CPU's cache.
+   * Lets all partitions with equal placements share one object. There are few distinct placements, so the shared
+   * objects stay in the CPU's cache.
    */
   readonly #shared = new Map<string, Placement>();
   /**
@@ -86,9 +86,9 @@ export class Placements {
   }
 
   /**
-   * Whether this node is the one owner that is responsible for a version, for work that only one replica should do.
-   * That is the node that created the version, or the partition's first owner if that node is no longer an owner.
-   * `instance` is the instance id of the node that created the version.
+   * Chooses a single replica for work on a version that only one replica should do, such as saving an overwritten
+   * value. Returns whether that is this node. It is the node that created the version, whose instance id is `instance`,
+   * or the partition's first owner if the creator is no longer an owner.
    */
   actsFor(partition: number, instance: number): boolean {
     const { environment, memberTable } = this.#options;

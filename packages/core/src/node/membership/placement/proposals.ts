@@ -17,7 +17,10 @@ export interface ProposalsOptions {
 
 export class Proposals {
   readonly #options: ProposalsOptions;
-  /** The last proposal for each partition, also if it is still being written. */
+  /**
+   * For each partition, the last assignment that was proposed to this node as its next one, including proposals that
+   * are still being written to disk.
+   */
   readonly #last: Assignment[];
 
   constructor(options: ProposalsOptions, known: Iterable<PartitionAssignment>) {
@@ -26,7 +29,10 @@ export class Proposals {
     for (const { partition, assignment } of known) this.#last[partition] = assignment;
   }
 
-  /** Returns the stored proposal for the assignment that follows the one with this epoch, if there is one. */
+  /**
+   * Returns the assignment that was proposed to this node as the successor of the partition's assignment with this
+   * epoch. Undefined if there is no such proposal.
+   */
   after(partition: number, epoch: number): Assignment | undefined {
     const last = this.#last[partition];
     return last?.epoch === epoch + 1 ? last : undefined;
