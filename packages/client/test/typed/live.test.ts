@@ -13,6 +13,9 @@ import {
 } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
 
+/** These tests still run on the fake itself. */
+const NO_GRANTS = "in the project url-unit, the node has no access control";
+
 let kv: FakeKvorum;
 let keys = 0;
 beforeAll(async () => {
@@ -226,7 +229,8 @@ describe("a live query that reads several buckets", () => {
     expect(warned()).toEqual([]);
   });
 
-  test("a refusal of a further bucket ends it, and so does a mistake in also", async () => {
+  test("a refusal of a further bucket ends it, and so does a mistake in also", async ({ skip }) => {
+    skip(kv.grantKey === undefined, NO_GRANTS);
     const allow = [{ bucket: "notes", prefix: "", rights: ["read", "list"] as const }];
     const ada = await kv.connect({ token: await signGrant(kv.grantKey, { user: "ada", ttl: "15m", allow }) });
     const first = (also: unknown) =>
@@ -351,7 +355,8 @@ describe("an editor", () => {
     expect([value.text.split("\n").sort(), questions]).toEqual([["", "line 0", "line 1"], []]);
   });
 
-  test("follows another client's delete, unless it has unsaved changes", async () => {
+  test("follows another client's delete, unless it has unsaved changes", async ({ skip }) => {
+    skip(kv.grantKey === undefined, NO_GRANTS);
     const key = await created({ text: "a\n" });
     const idle = await opened(notes(), key);
     const busy = await opened(notes(), key, SLOW);
