@@ -10,8 +10,8 @@ import type { RegisterFunction } from "./operation.js";
 
 const MARK = Uint8Array.of(1);
 /**
- * The result of these operations. It must not be empty, because an API takes an empty result to mean that the real one
- * is no longer known.
+ * The result that `WRITE_MARKED` and `UNMARK` return to their caller. It has one byte, because an API takes an empty
+ * result to mean that the operation's real result is no longer known.
  */
 const RESULT = Uint8Array.of(0);
 

@@ -49,8 +49,8 @@ export type RegisterStep =
       readonly kind: "done";
       readonly next?: Content | undefined;
       /**
-       * If `next` has a version from an earlier round, as when a transaction's intent is applied: the timestamp of that
-       * round.
+       * The timestamp for the version in `next`, if an earlier round has created that version. That happens when a
+       * transaction's intent is applied: the value keeps the time at which the intent was stored.
        */
       readonly stamp?: Stamp | undefined;
       readonly result?: Uint8Array | undefined;
@@ -85,8 +85,8 @@ export interface RegisterFunction<Argument> {
    */
   workOn?(content: Content, argument: Argument): Work | undefined;
   /**
-   * For a compare-and-set: the only version that the operation can replace. This can prove that no earlier attempt has
-   * run, even if receipts were lost.
+   * For a compare-and-set: the version that the key must have for the operation to succeed. If the key still has that
+   * version, no earlier attempt of the operation has taken effect. That is certain even if receipts were lost.
    */
   replaces?(argument: Argument): Ballot | undefined;
   write(writer: Writer, argument: Argument): void;

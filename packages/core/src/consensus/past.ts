@@ -40,8 +40,8 @@ export interface Past {
    */
   readonly spans: readonly Span[];
   /**
-   * The ballot and time of the newest receipt that this state has forgotten entirely, usually because of its age. An
-   * operation from then or earlier can no longer be recognized.
+   * The ballot and time of the newest receipt that this state has dropped without a trace in `spans`, usually because
+   * of its age. If an operation ran then or earlier, its retry can no longer be recognized as one.
    */
   readonly dropped: Place | undefined;
 }
@@ -103,9 +103,12 @@ export function extended(past: Past, done: readonly Receipt[], refused: readonly
 }
 
 /**
- * The receipts that a replica must move to its journal when it replaces the state `lower` by `higher` (I595): those
- * that `higher` no longer holds, but whose ballots it lists in its `spans`. Any other receipt of `lower` is too old, or
- * belongs to a proposal that was never chosen, because every state after a chosen one builds on it.
+ * The receipts that a replica must move to its journal when it replaces a register's state `lower` by the later state
+ * `higher` (I595). These are the receipts that `higher` no longer holds, but whose ballots it lists in its `spans`, and
+ * so expects to be in the journal.
+ *
+ * Any other receipt that only `lower` has is not needed. Either it is too old for a retry, or it belongs to a proposal
+ * that no majority accepted: if one had, `higher` would build on that proposal and list it.
  */
 export function receiptsLeaving(lower: Past, higher: Past): Uint8Array[] {
   const isCovered = ({ ballot }: Place): boolean => covers(higher.spans, ballot);

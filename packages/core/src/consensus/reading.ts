@@ -6,12 +6,13 @@ import { compareBallots, type Ballot } from "./ballot.js";
 import { isMajority, type Electorate } from "./majorities.js";
 
 /**
- * What one replica reports about a key, for a read.
- * - `vote`: it has accepted the state with this ballot from a proposer, and has written it to disk.
- * - `copy`: it got the state by repair, or has not fsynced its vote yet. A copy does not count toward a majority,
- *   because a later term may already have discarded that state (figure 8 of the Raft paper).
- * - `nothing`: it has no record of the key, and has lost none.
- * - `silent`: it cannot tell, or did not respond.
+ * What one replica reports about its state of a register, for a read.
+ * - `vote`: the replica has accepted the state with this ballot from a proposer, and has written it to disk.
+ * - `copy`: the replica got the state by repair, or has not fsynced its vote yet. A copy does not count toward a
+ *   majority. Repair can spread a state that no majority has accepted, and a later proposer may already have gone on
+ *   from a different one (figure 8 of the Raft paper).
+ * - `nothing`: the replica has no record of the key, and has lost none.
+ * - `silent`: the replica cannot tell, or did not respond.
  */
 export type Report =
   | { readonly kind: "vote" | "copy"; readonly ballot: Ballot }

@@ -24,8 +24,9 @@ export interface OperationName {
 }
 
 /**
- * The `check` for an idempotency key that a node has generated, because the client sent none. Only that node can retry
- * the write, and it never does so after it has a response.
+ * A reserved value for `OperationName.check`, which is otherwise a hash of the operation. It means that a node has
+ * generated the idempotency key, because the client sent none. Only that node can retry the write, and it stops doing
+ * so once it has a response.
  */
 export const DRAWN_BY_NODE = 1;
 

@@ -28,19 +28,22 @@ export interface Now {
  */
 export const UNCOUNTED_MS = 1_000;
 
-/** The ballot and the time of the newest receipt that may have been lost. All later receipts are known to exist. */
+/**
+ * The point in a register's history up to which receipts may have been lost: the ballot and the time of the newest such
+ * receipt. All later receipts are known to exist.
+ */
 export interface Horizon extends Place {
-  /** A time by which that receipt had been made, on this node's monotonic clock. */
+  /** A time by which the newest possibly lost receipt had been made, on this node's monotonic clock. */
   readonly madeByMs: number;
 }
 
 /**
- * The result of searching the replicas for the receipts of an operation's earlier attempts, apart from those in the
- * proposer's own state of the key.
+ * The result of searching the replicas for the receipts of an operation's earlier attempts. It does not include the
+ * receipts in the proposer's own state of the key, which the proposer checks first.
  */
 export interface Searched {
   readonly receipts: readonly Receipt[];
-  /** Whether the search can be relied on. False if the replicas may have lost a receipt of this operation. */
+  /** Whether the search has found every receipt of the operation. False if the replicas may have lost one. */
   readonly isComplete: boolean;
 }
 
@@ -53,25 +56,29 @@ export function isFresh({ isRetry, beganAtMs }: Attempt, now: Now): boolean {
 }
 
 /**
- * Whether none of the receipts that may be lost (those up to `horizon`) can belong to this operation. If no receipt was
- * found either, the operation has never run, and may run now.
+ * Whether it is certain that this operation has no receipt among those that may have been lost, which are those up to
+ * `horizon`. If so, and if a search has found no receipt either, the operation has never run, and may run now.
  */
 export function isBeyond(horizon: Horizon | undefined, attempt: Attempt, content: Content, now: Now): boolean {
   return horizon === undefined || isFresh(attempt, now) || isLaterThan(horizon, attempt, content, now);
 }
 
-/** Whether every attempt of this operation must be later than `horizon`, the newest receipt that may have been lost. */
+/**
+ * Whether any attempt of this operation can only have run after `horizon`, the newest receipt that may have been lost.
+ * If so, the operation's own receipt cannot be among the lost ones.
+ */
 export function isLaterThan(horizon: Horizon, { operation, beganAtMs }: Attempt, content: Content, now: Now): boolean {
   const ageMs = now.monotonicMs - beganAtMs;
-  // A compare-and-set can only have run directly after the version that it expects. So it is safe if that version is
-  // still the present one, or is not older than the horizon. This test needs no clock.
+  // A compare-and-set can only take effect directly after the version that it expects. If the key still has that
+  // version, no attempt has taken effect. If that version is not older than the horizon, any attempt ran after the
+  // horizon. This test needs no clock.
   const replaced = operation.function.replaces?.(operation.argument);
   if (replaced !== undefined) {
     if (compareBallots(replaced, content.version) === 0 || compareBallots(replaced, horizon.ballot) >= 0) return true;
   }
   if (horizon.madeByMs < beganAtMs - UNCOUNTED_MS) return true;
-  // Finally compare wall clocks. The receipt's time may come from another proposer's clock, so allow for the largest
-  // skew.
+  // Finally, use wall clocks to check that the horizon's receipt was made before the first attempt began. The receipt's
+  // time may come from another proposer's clock, so allow for the largest skew.
   const madeByMs = (horizon.atSeconds + 1) * 1000 + limits.clockSkewMaxMs;
   return madeByMs <= now.wallMs - Math.min(ageMs + UNCOUNTED_MS, limits.operationMemoryMs);
 }

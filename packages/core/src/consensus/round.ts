@@ -36,8 +36,8 @@ export interface RoundSetting extends Now {
   readonly earliestMs: number;
   readonly latestMs: number;
   /**
-   * Whether a recent receipt may look old, because it was made by a proposer whose clock was far behind. Receipts are
-   * then never dropped for their age, only for lack of space.
+   * Set if an earlier proposer's clock may have been far behind, so that recent receipts may have old timestamps. The
+   * round then drops no receipt for its age, but only for lack of space.
    */
   readonly isAgeInDoubt: boolean;
   readonly nextBallot: () => Ballot;
@@ -49,16 +49,18 @@ export interface RoundSetting extends Now {
    */
   readonly isBaseChosen: boolean;
   /**
-   * Returns what the replicas have found in their journals for this attempt, or undefined if they have not responded
-   * yet. It is called only if some of the key's receipts have moved to the journals.
+   * Returns the receipts of this operation's earlier attempts that the replicas have found in their journals, or
+   * undefined if the replicas have not responded yet. It is called only if some of the key's receipts have moved to the
+   * journals.
    */
   readonly searched: (round: Round, attempt: Attempt) => Searched | undefined;
   readonly receiptsMax: number;
   /** Set if the key's bucket has a change stream. It makes the stream's record for each change. */
   readonly recorder?: Recorder | undefined;
   /**
-   * Returns a recent length of a stream's shard, in pages, if one is known. A change that is published from now on can
-   * only be in later pages, so the search for duplicates can start there.
+   * Returns how many pages a shard of a change stream had recently, if that is known. A change that is published from
+   * now on can only land in a later page. So whoever checks that the change is not published twice can skip the pages
+   * up to that number.
    */
   readonly floorOf?: (shard: string) => number | undefined;
   readonly primitives: Primitives;
@@ -71,9 +73,9 @@ const NEW: EarlierAttempt<Receipt> = { kind: "new" };
 const NOTHING_LEFT: Searched = { receipts: [], isComplete: true };
 const UNSEARCHED: Searched = { receipts: [], isComplete: false };
 /**
- * A new proposer may not drop receipts until a majority has accepted a state in its own term. So if a key already has
- * this many, its first round adds none, and writes with an idempotency key wait for the next round, which can drop
- * some.
+ * Limits the receipts in a key's state after a change of proposer. A new proposer may not remove receipts from the
+ * state until a majority has accepted that state in the proposer's own term. So if the key already has this many, the
+ * proposer's first round adds none. Writes with an idempotency key wait for the next round, which can remove some.
  */
 const CROWDED_RECEIPTS = 512;
 
@@ -131,8 +133,9 @@ export class Round {
   readonly longResults: { readonly ballot: Ballot; readonly result: Uint8Array }[] = [];
 
   /**
-   * `base` is the state to which the operations are applied. It must be the one with the highest ballot among a
-   * majority of replicas that have promised the proposer's term.
+   * `base` is the register's state to which the operations are applied. The caller must know the states of a majority
+   * of replicas that have promised the proposer's term, and pass the one with the highest ballot. Only that state is
+   * sure to include every acknowledged write.
    */
   constructor(
     readonly base: Register,
@@ -313,8 +316,9 @@ export class Round {
     // history includes its ballot.
     const isCovered = (receipt: Receipt): boolean => receipt === own || covers(base.spans, receipt.ballot);
     return earlierAttempt(searched.receipts.filter(hasId), {
-      // If a retry of an SDK's call was rejected, that rejection also holds for its first attempt, although the two
-      // have different checks.
+      // `check` is a hash that tells apart different requests with one idempotency key. A DynamoDB SDK's retry has the
+      // check `ANY_ATTEMPT` instead, and matches any receipt. If such a retry was rejected, its receipt also matches a
+      // first attempt that arrives late, so that both get the same response.
       isSame: (receipt) =>
         receipt.check === check ||
         check === ANY_ATTEMPT ||

@@ -65,7 +65,7 @@ export interface Candidate extends Held {
   readonly writer?: string;
 }
 
-/** A location in a JSON value. */
+/** A location in a JSON value at which a conflict or a change can be: a path, or the order of the list at a path. */
 export interface Place {
   /**
    * The path as text, such as `/lines/sku=pen/qty`, or "" for the whole value. It identifies a conflict within one
@@ -150,7 +150,10 @@ export interface Merge {
 export type Start = readonly [stored: Json, shown: Json];
 
 export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
-  /** How much the record keeps of the values that the write replaces. The default is `digests`. */
+  /**
+   * The bucket's setting for how much a change record keeps of the old values that a write replaces (see
+   * `changesSettings`). The default, `digests`, keeps most of them only in sealed form.
+   */
   readonly changes?: ChangesSetting | undefined;
   /**
    * An 8-byte ID that is the same for all attempts of the write. It is stored with the write's increments, so that a
@@ -173,8 +176,9 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    */
   readonly hasNoContext?: boolean | undefined;
   /**
-   * For a write that creates the key: the new version expires at its own time, as a put without a change record does.
-   * Otherwise it would share the expiry of its siblings (I1131).
+   * Set for a put whose writer has found the key absent. The new version then expires at its own time, like one from a
+   * put without a context. Otherwise it would share the expiry of its siblings, as concurrent edits of one value do
+   * (I1131).
    */
   readonly expiresAlone?: boolean | undefined;
   /**

@@ -31,7 +31,7 @@ export interface ArchiveOptions {
  */
 interface Group {
   readonly pages: Page[];
-  /** When the oldest receipts in these pages were made, on the monotonic clock. */
+  /** When the oldest receipts in this group of journal pages were made, on the monotonic clock. */
   readonly sinceMs: number;
 }
 
@@ -40,8 +40,8 @@ const MERGED_BYTES_MAX = 32 * 1024;
 /** A receipt of this size or more gets a page of its own, so that later compactions need not copy it again. */
 const LARGE_BYTES = MERGED_BYTES_MAX / MERGED_PAGES;
 /**
- * Pages are compacted together only if their ages differ by at most this much. A page is kept until its newest receipt
- * expires, so a compaction keeps the older receipts for longer.
+ * Pages of receipts are compacted into one only if their ages differ by at most this much. A page stays on disk until
+ * its newest receipt expires, so this limits how much longer than necessary the older receipts are kept.
  */
 const SPAN_MS_MAX = 2 * 60_000;
 /** How many compactions of pages may run at once, so that their writes share one fsync. */
@@ -89,7 +89,10 @@ export class Archive {
     return found;
   }
 
-  /** Adds a page to the archive, without scheduling it for compaction. */
+  /**
+   * Adds a page of receipts to the archive, the part of the journal that has no index in memory. Unlike {@link add}, it
+   * does not schedule the page for compaction.
+   */
   keep(page: Page): void {
     const pages = this.#byPartition.get(page.partition) ?? new Set();
     this.#byPartition.set(page.partition, pages.add(page));
@@ -172,7 +175,8 @@ export class Archive {
       const number = records.newNumber();
       const entries = part.writer.view();
       pages.push(new Page(number, partition, entries.length, { atMs, madeByMs }, part.low, part.high));
-      // This write only copies receipts, so it must not use the space that a full disk reserves for deletes.
+      // A journal write may normally use the space that a full disk reserves for deletes, because a delete leaves a
+      // receipt too. A compaction only copies receipts, so it may not.
       return { ...records.write({ number, form: "archived", kind, partition, atMs, entries }), reserve: undefined };
     });
     records.storage.apply({ records: writes }, (error) => {

@@ -69,9 +69,9 @@ export function readExcerpt(
 }
 
 /**
- * Adds a batch of another node's receipts to this journal, except for those that its index has already. Once they are
- * durable, `done` gets the added receipts of eventually consistent keys. It gets undefined if a write to the disk has
- * failed.
+ * Adds a batch of another node's receipts to this node's journal. It skips those that the journal's index in memory
+ * already has. Once the added receipts are durable, `done` gets those of them that belong to eventually consistent
+ * keys. It gets undefined if a write to the disk has failed.
  */
 export function addExcerpt(
   journal: Journal,

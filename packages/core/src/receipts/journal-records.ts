@@ -20,8 +20,8 @@ import { writeEntry, type JournalEntry } from "./entries.js";
 const forms = ["slot", "page", "horizon", "archived"] as const;
 
 /**
- * The storage engine, as the journal uses it. `isFull` says that the disk had no space for the last value that was
- * written.
+ * The storage engine in which the journal keeps its records. `isFull` is true if the engine's last write of a value has
+ * failed because the disk is full.
  */
 export type JournalStorage = Storage & { readonly isFull?: boolean };
 

@@ -27,10 +27,12 @@ export interface JournalOptions {
 }
 
 /**
- * For each kind of receipt: the fractions of the journal's memory budget for its index and its cache, and whether it is
- * kept after retries have ended. Receipts of eventually consistent keys (`dot`) are kept, because a replica that was
- * down for hours may bring a duplicate of the write under another dot. The other kinds contain users' values, and so
- * are deleted.
+ * The settings for each kind of receipt. `index` and `cache` are its fractions of the journal's memory budget.
+ * `isLasting` says whether its receipts are kept even when they are too old for any retry.
+ *
+ * Those of eventually consistent keys (`dot`) are: a replica that was down for hours may bring another attempt of the
+ * same write under a different dot, which must still be recognized. The receipts of registers (`ballot`) and their long
+ * results (`answer`) contain users' values, and so are deleted.
  */
 const SHARES = {
   dot: { isLasting: true, index: 0.44, cache: 0.05 },
@@ -38,7 +40,10 @@ const SHARES = {
   answer: { isLasting: false, index: 0.1, cache: 0.05 },
 } as const;
 const LASTING_BYTES_MAX = 32 * 1024 * 1024;
-/** The fraction of its disk budget to which the journal shrinks when the disk is full. */
+/**
+ * When the disk is full, the journal deletes receipts to free space, until it takes only this fraction of its usual
+ * limit on disk.
+ */
 const SHARE_WHEN_FULL = 1 / 16;
 const PAGE_BYTES = 4_096;
 const TIDY_EVERY_MS = 60_000;
@@ -51,8 +56,8 @@ export class Journal {
   readonly volumes: readonly Volume[];
   readonly records: JournalRecords;
   /**
-   * The journal's clock. It is the machine's own at first, and is replaced by the cluster's clock once the node has
-   * that.
+   * The clock by which the journal dates its receipts. The journal is opened before the node has joined the others, so
+   * this is the machine's own clock at first. It is later replaced by the clock that the nodes agree on.
    */
   clock: JournalOptions["clock"];
   /** Whether {@link load} has found damaged records. */

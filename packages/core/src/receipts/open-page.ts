@@ -25,8 +25,9 @@ export class Addition implements Chunk {
   readonly madeByMs: number;
 
   /**
-   * `slots` is undefined if the receipts are written as a slot, the small record for one batch. If they are written as
-   * a full page, it has the numbers of the slots that hold them until the page is durable.
+   * The journal writes receipts either as a *slot*, a small record for one batch, or as a *page*, a large record that
+   * replaces several slots. For a slot, `slots` is undefined. For a page, it has the record numbers of the slots that
+   * it replaces, which must be kept until the page is durable.
    */
   constructor(
     readonly open: OpenPage,
@@ -92,7 +93,10 @@ export class OpenPage {
     return false;
   }
 
-  /** Adds receipts that have become durable. `slots` has the numbers of the small records that hold them. */
+  /**
+   * Adds receipts that have become durable to those that this partition collects for its next page. `slots` has the
+   * numbers of the small journal records that hold them on disk until that page is written.
+   */
   add({ entries, fingerprints, atMs, madeByMs }: Chunk, slots: readonly number[]): void {
     this.#entries.raw(entries);
     for (const fingerprint of fingerprints) this.#fingerprints.push(fingerprint);

@@ -17,7 +17,10 @@ export interface MadeBy {
 export class Page implements MadeBy {
   readonly atMs: number;
   readonly madeByMs: number;
-  /** The index numbers all receipts consecutively. This is the number that follows this page's last receipt. */
+  /**
+   * The journal's index in memory numbers its receipts consecutively, page after page. This is the number that follows
+   * this page's last receipt, so removing the page drops the index entries below it.
+   */
   end = 0;
   /**
    * Set when a compaction has copied this page's receipts to other pages. If the page's record is missing after that,
@@ -41,7 +44,9 @@ export class Page implements MadeBy {
 
 export interface PageBudget {
   /**
-   * Pages that are too old for any retry are still kept, as long as all indexed pages together take no more than this.
+   * Pages of receipts that are too old for any retry are still kept, to recognize a duplicate write that a replica
+   * brings after a long outage. They are deleted once all pages in the index together take more than this many bytes on
+   * disk.
    */
   readonly lastingBytes: number;
   readonly indexBytes: number;
@@ -105,7 +110,10 @@ export class Pages {
     this.#cachedBytes += PAGE_OVERHEAD_BYTES + entries.length;
   }
 
-  /** If the index exceeds its memory budget, removes the oldest pages from it, and returns them. */
+  /**
+   * If the index of receipts exceeds its memory budget, this removes the oldest pages from it, and returns them. They
+   * stay on disk, and the caller archives or deletes them.
+   */
   shed(): readonly Page[] {
     const exceeds = (share: number, taken: number): boolean =>
       this.#index.size * BYTES_PER_FINGERPRINT + (this.all.length - taken) * PAGE_OVERHEAD_BYTES >

@@ -1,7 +1,8 @@
 /**
- * Stores the journal's receipts of one kind. A receipt is first written to a small record, a *slot*, in the same
- * storage batch that removes it from its key's state. When a partition's slots add up to a *page*, they are rewritten
- * as one record, and the slots are reused. A crash in between leaves some receipts on disk twice, which does no harm.
+ * A *volume* stores the journal's receipts of one kind, such as those of registers. A receipt is first written to a
+ * small record, a *slot*, in the same storage batch that removes it from its key's state. When a partition's slots hold
+ * a few kilobytes, they are rewritten as one large record, a *page*, and the slots are reused. A crash in between
+ * leaves some receipts on disk twice, which does no harm.
  */
 import type { KeyId } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
@@ -77,8 +78,8 @@ export class Volume {
   }
 
   /**
-   * The size of the receipts that do not fill a page yet. They are in memory and also on disk, where they do not count
-   * against the budget.
+   * The size of the newest receipts, which are not yet enough to be written as a page. They are in memory, and also in
+   * small records on disk, which do not count against the journal's disk budget.
    */
   get openBytes(): number {
     return [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
@@ -87,8 +88,9 @@ export class Volume {
   /** Adds one record that was read from the disk at startup. Call `endLoad` after the last one. */
   load({ number, form, partition, atMs, entries }: JournalRecord): void {
     const { clock, budget } = this.#options;
-    // The wall clock may be wrong at startup, and could make recent receipts look expired. So it is trusted only for a
-    // kind of receipt whose newest pages are kept regardless of their age. Others count as made just now.
+    // Work out the receipts' age from the wall clock. That clock may be wrong at startup, and could make recent
+    // receipts look expired. So it is trusted only if this kind of receipt is kept for a while even when expired
+    // (`lastingBytes`). Receipts of the other kinds count as made just now.
     const madeByMs = clock.monotonicMs() - (budget.lastingBytes > 0 ? Math.max(0, clock.wallMs() - atMs) : 0);
     const fingerprints = fingerprintsIn(this.kind, entries);
     if (form !== "horizon") this.#openPage(partition).changes++;
@@ -112,8 +114,9 @@ export class Volume {
   }
 
   /**
-   * Whether the volume may have a receipt for this key and this write's `id`. False is certain, except that archived
-   * pages are not considered. This reads nothing from the disk, so every write can afford it.
+   * Whether the journal may have a receipt for this key and this write's `id`. It checks only the index in memory, so
+   * every write can afford it. False means that there is no such receipt, except perhaps in the archive, the older
+   * pages for which the index has no room.
    */
   mayHave({ partition, hash }: Key, id: Uint8Array): boolean {
     const fingerprint = fingerprintOf(this.kind, hash, id);
@@ -201,8 +204,9 @@ export class Volume {
   }
 
   /**
-   * Prepares a write of these receipts, which the caller must apply (see {@link Addition}). `made` is their time. It
-   * needs to be given only for receipts that are copied from another node.
+   * Prepares a storage write that adds these receipts to the journal. The caller must apply it (see {@link Addition}).
+   * `made` says when the receipts were made. It defaults to now, and needs to be given only for receipts that are
+   * copied from another node.
    */
   add(partition: number, added: readonly JournalEntry[], made: MadeBy = this.#now()): Addition {
     const { kind, records, pageBytes } = this.#options;
@@ -231,8 +235,8 @@ export class Volume {
   }
 
   /**
-   * Deletes the oldest pages, until the volume takes at most `bytes` on disk. Returns whether one of them was recent
-   * enough that a retry may still need it.
+   * Deletes the oldest pages of receipts, until this kind of receipt takes at most `bytes` on disk. Returns true if a
+   * deleted page was recent enough that a retry may still have needed it.
    */
   shrinkTo(bytes: number): boolean {
     const gone = [...this.pages.takeWhile((page) => this.#isOld(page) && this.diskBytes > bytes)];
@@ -261,8 +265,9 @@ export class Volume {
   }
 
   /**
-   * Periodic cleanup. It deletes the pages that are too old, and the slots (small records) that are free for reuse,
-   * which still have their last receipts on disk.
+   * Periodic cleanup of the journal. It deletes the pages of receipts that are too old. It also deletes the small
+   * records (slots) whose receipts have been rewritten as a page. Those are kept for reuse, and until then still have
+   * their last receipts on disk.
    */
   tidy(): void {
     if (this.#options.budget.lastingBytes === 0)

@@ -25,8 +25,9 @@ export interface TextPart {
 const STEPS = 100_000_000;
 const EDITS_MAX = 1_000;
 /**
- * The estimated cost of a diff, in the steps of the budget. `PAIR_STEPS` is for each pair of differences, because the
- * algorithm is quadratic in their number. `SPLIT_STEPS` is for each word or line into which the texts are split.
+ * All diffs for one conflict share a budget of `STEPS` units of work, and these are the estimated costs. `PAIR_STEPS`
+ * is charged for each pair of differences, because the diff algorithm is quadratic in their number. `SPLIT_STEPS` is
+ * charged for each word or line into which the texts are split.
  */
 const PAIR_STEPS = 20;
 const SPLIT_STEPS = 20;

@@ -44,7 +44,8 @@ export function draftOf(merge: MergeView, picks: Picks, versions: readonly Versi
 
 function marked(part: Part, versions: readonly Version[], linesOf: (value: PartValue) => string): string {
   const name = (at: number): string => `${letterOf(at)} ${versions[at]?.origin.writer ?? ""}`.trim();
-  // If at least two versions are known to have changed the part, show only those.
+  // The conflict markers show the value of each version. But if at least two versions are known to have changed this
+  // part, they show only those, and leave out the rest.
   const places = [...part.values.keys()].filter((at) => part.changedBy.length < 2 || part.changedBy.includes(at));
   const [first = 0, ...others] = places;
   const last = others.at(-1) ?? first;
@@ -63,8 +64,9 @@ export function draftProblem(saved: string, { kind }: MergeView, versions: reado
   const text = withPlainLineEnds(saved);
   if (text.trim() === "") return "The result is empty";
   const marks = text.match(/^(<{7}|\|{7}|={7}|>{7})( .*)?$/gm) ?? [];
-  // A line that looks like a conflict marker is harmless if a version has that line itself. So is a line of equal
-  // signs, which may underline a heading.
+  // The edited text is rejected if it still has a conflict marker. A line that only looks like one is allowed if one of
+  // the conflicting versions has that very line. A line of equal signs is always allowed, because it may underline a
+  // heading.
   const isMark = (mark: string): boolean =>
     mark !== "=======" && !versions.some(({ value }) => withPlainLineEnds(value).split("\n").includes(mark));
   if (marks.some(isMark)) return "The text still contains the conflict markers <<<<<<< and >>>>>>>";

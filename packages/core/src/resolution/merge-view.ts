@@ -54,9 +54,14 @@ export interface Part extends Placed {
   readonly changedBy: readonly number[];
   /** The part's merged value. It is left out if the part is in conflict, so that a person must choose. */
   readonly result?: PartValue;
-  /** If the state is `ruled`: the merge rule that chose the result. */
+  /**
+   * If a merge rule, such as `max`, has decided between conflicting values of this part (the state `ruled`): that rule.
+   */
   readonly rule?: string;
-  /** For a conflict between lists without ids: their union, with each element once, to offer as a resolution. */
+  /**
+   * For a conflict between lists without ids: a list with the elements of all of them, each once, as JSON. A person is
+   * offered it as a resolution.
+   */
   readonly joined?: string | undefined;
   /** Set if this part stands for the order of a list's elements (see `Group.order`). */
   readonly isOrder?: true;
@@ -107,9 +112,10 @@ export interface MergeView {
   /** The index of the version whose indentation and line endings the resolved value gets. */
   readonly like: number;
   /**
-   * Set if the values offered for some conflict are not those of the stored versions, but also include the other
-   * versions' non-conflicting changes. Choosing one version's side everywhere then gives a different result than taking
-   * that version as it is.
+   * Set if the values that a person is offered for some conflict are not exactly those of the stored versions, but also
+   * include non-conflicting changes from the other versions. If the person then chooses the same version at every
+   * conflict, the result must still be assembled from the parts. Taking that stored version as it is would lose those
+   * changes.
    */
   readonly woven?: true;
 }
@@ -213,9 +219,11 @@ export function choiceOfPicks(
 }
 
 /**
- * Choices that resolve every conflict in favor of this version. This is used instead of taking the whole version if a
- * later write has kept the conflicts open: only one of the stored versions has that write's changes, so taking another
- * would lose them.
+ * The choices that resolve every conflict in favor of this version, and keep the merged result everywhere else.
+ *
+ * This is used instead of taking the whole version if a later write has kept the conflicts open. Such a write stores
+ * one version for each conflicting value, and only one of them has its other changes. Taking another version as it is
+ * would lose those.
  */
 export function answersOf({ root }: MergeView, version: number): Picks {
   return new Map(rowsOf(root).flatMap(({ part }) => (isQuestion(part) ? [[part.id, version]] : [])));

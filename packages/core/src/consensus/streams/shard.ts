@@ -25,8 +25,8 @@ export interface Page {
 
 export interface Anchor {
   /**
-   * The shard's first page has the number `start + 1`. `start` is derived from the time, so a shard that expires and
-   * begins again never reuses a page number.
+   * The first page of this stream shard has the number `start + 1`. `start` is derived from the time at which the shard
+   * began, so a shard that expires and begins again never reuses a page number.
    */
   readonly start: number;
   /**
@@ -37,16 +37,19 @@ export interface Anchor {
 }
 
 /**
- * How long a shard's anchor (the register that says where its pages are) and its pages live. The pages after the
- * anchor's `length` are written within seconds of its last renewal. They must outlive the anchor, or their numbers
- * would seem free and be used again (I480). The difference between the two lifetimes is far more than clocks may
- * differ.
+ * The TTLs of the registers that make up a shard of a change stream: its pages of changes, and its anchor, which says
+ * which page numbers are in use.
+ *
+ * The anchor's `length` lags behind, so a few pages above it may exist. They were written within seconds of the
+ * anchor's last update. If they expired before the anchor, their numbers would seem free and be used again (I480). So
+ * pages live longer than the anchor, by far more than clocks may differ.
  */
 const ANCHOR_LIFE_MS = limits.streamRetentionMs + 30 * 60_000;
 const PAGE_LIFE_MS = limits.streamRetentionMs + 60 * 60_000;
 /**
- * Converts a time into a page number for a new shard. No shard can really write this many pages per millisecond,
- * because each waits for an fsync.
+ * A new shard of a change stream starts its page numbers at the time in milliseconds, multiplied by this. No shard can
+ * write so many pages per millisecond, because each waits for an fsync. So a shard that expires and begins again starts
+ * above all its old page numbers.
  */
 const PAGES_PER_MS = 1_000;
 const FORMAT = 1;
@@ -93,8 +96,9 @@ export const CREATE_PAGE: RegisterFunction<readonly StreamChange[]> = {
 };
 
 /**
- * Creates a shard's anchor, the register that says which page numbers are in use, or updates it and extends its life.
- * It returns the anchor. The argument is the number of the shard's last page, as the caller has just read it.
+ * Creates the anchor of a stream's shard, which is the register that says which page numbers are in use. If the anchor
+ * exists, this updates it and restarts its TTL. The argument is the number of the shard's last page, as the caller has
+ * just read it. The caller gets the anchor back.
  */
 export const RENEW_ANCHOR: RegisterFunction<number> = {
   name: "stream-anchor",

@@ -42,8 +42,8 @@ export interface Intent {
 export interface Verdict {
   readonly attempt: Attempt;
   /**
-   * The ballot of the one intent that takes effect. Any other intent of the attempt is dropped, and all are if this is
-   * undefined.
+   * The ballot of the intent that takes effect at this key, as the transaction's commit names it. An intent of the same
+   * attempt with any other ballot is dropped. If this is undefined, the intent is dropped whatever its ballot.
    */
   readonly applies: Ballot | undefined;
 }

@@ -13,8 +13,9 @@ export interface Claim<Argument> {
   readonly attempt: Attempt;
   readonly argument: Argument;
   /**
-   * The outcome of another transaction whose intent has blocked this key. That intent is resolved in the same step as
-   * this claim, so that no third transaction can take the key in between.
+   * The outcome of another transaction whose intent was found on this key. The operation that stores this transaction's
+   * intent first applies or drops the other one. Both happen in one step, so that no third transaction can lock the key
+   * in between.
    */
   readonly verdict: Verdict | undefined;
 }
@@ -39,8 +40,9 @@ export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterF
     apply(content, claim, occasion) {
       const met = content.intent && decodeIntent(occasion.primitives.text, content.intent);
       const step = applyClaim(inner, content, met, claim, occasion);
-      // Storing an intent creates no new version. But this step may have applied the intent of an earlier transaction,
-      // and that version must get that intent's timestamp.
+      // Storing an intent creates no new version of the key. But `applyClaim` may first have applied `met`, the intent
+      // that an earlier transaction had left on the key. The version that results from it must get the timestamp of
+      // `met`.
       return step.kind === "done" && met !== undefined ? { ...step, stamp: met.stamp } : step;
     },
     write(writer, { attempt, argument, verdict }) {
@@ -66,8 +68,8 @@ function applyClaim<Argument>(
 ): RegisterStep {
   const { text } = occasion.primitives;
   const run = (on: Content, ballot = occasion.ballot): RegisterStep => {
-    // A result that was computed in advance is for the key's present value. It is not valid for a value from another
-    // transaction's intent.
+    // The proposer may have run the expensive part of `inner` in advance (`computed`), on the key's stored value. That
+    // result is not valid if `on` has the value from another transaction's intent instead.
     const computed = on.value === content.value ? occasion.computed : undefined;
     return inner.apply(on, argument, { ...occasion, ballot, computed });
   };
@@ -90,8 +92,9 @@ function applyClaim<Argument>(
         step.kind === "refused" && other.kind === "refused" && other.failure.detail === step.failure.detail;
       return failsAnyway ? step : { kind: "blocked" };
     }
-    // The value could not expire while it had an intent. Only remove the old intent now, so that the proposer deletes
-    // the value before the claim is sent again.
+    // The key's value is past its expiry, and only the other transaction's intent has kept it from being deleted. So
+    // remove that intent, and store no new one yet. The coordinator then sends this operation again, and the proposer
+    // deletes the value before running it.
     if (hasExpired(free, occasion.nowMs)) return { kind: "done", next: free };
   }
   const step = run(free);
@@ -114,8 +117,9 @@ function covers({ attempt }: Verdict, other: Attempt): boolean {
 }
 
 /**
- * A verdict that drops the intents of all attempts of the transaction `name`, even of a pending one. It is for a
- * transaction that never commits, such as a reservation, which only locks keys while a client reads them.
+ * Makes up an outcome for the transaction `name` that drops the intents of all its attempts, even of a pending one.
+ * This is only for a transaction that never commits, such as one that merely locks keys while a client reads them (a
+ * reservation).
  */
 export function droppingAll(name: Uint8Array): Verdict {
   return { attempt: { name, begun: { epoch: 2 ** 32 - 1, round: 0, n: 0 } }, applies: undefined };

@@ -17,14 +17,15 @@ import { writeDecision, writeProposal, type Decision, type Proposal, type Transa
 
 const SHOWN: RegisterStep = { kind: "shown" };
 /**
- * A transaction's record has this byte in its `intent` field until the transaction is finished. That keeps the record
- * from expiring, and lets the background search for intents find it if its coordinator dies.
+ * The register that holds a transaction's outcome has this byte in its `intent` field until the transaction is
+ * finished. A register with an intent does not expire. Nodes also look for leftover intents in the background, so they
+ * find the transaction if its coordinator dies.
  */
 const UNFINISHED = Uint8Array.of(0);
 
 /**
- * Reads a transaction's record. Unlike a plain read, this also works if a clock may be wrong, so that it is unclear
- * whether the record has expired.
+ * Reads the register that holds a transaction's outcome. A plain read fails if a clock may be wrong and it is therefore
+ * unclear whether the register has expired. This function then treats the register as present.
  */
 export const SHOW: RegisterFunction<undefined> = {
   ...READ,
@@ -45,8 +46,9 @@ export const BEGIN: RegisterFunction<Proposal> = {
     const earlier = recordIn(occasion.primitives.text, content);
     if (earlier !== undefined && (earlier.state !== "aborted" || earlier.request !== proposal.request)) return SHOWN;
     const nowMs = Math.floor(occasion.nowMs);
-    // The attempt must count as later than every known deletion of a bucket. The hybrid timestamp guarantees that, even
-    // if this node's wall clock is behind (I1145).
+    // `begunAtMs` is later compared with the times at which buckets were deleted, to tell whether one was deleted
+    // during the attempt. It must not be earlier than a deletion that this node already knows of. The hybrid timestamp
+    // guarantees that, even if this node's wall clock is behind (I1145).
     const begunAtMs = Math.max(nowMs, stampMs(occasion.stamp));
     const attempts = (earlier?.attempts ?? 0) + 1;
     const times = { attempts, firstAtMs: earlier?.firstAtMs ?? nowMs, begunAtMs };

@@ -24,8 +24,9 @@ export interface CopyTarget {
 
 export interface VersionCopy {
   /**
-   * The clock of the original version, with its dots renamed. It must be added to the context of the write that stores
-   * the copy. No real version has one of these dots, so they replace nothing.
+   * The history for a version that an import or an undo writes: the original's vector clock, with made-up dots in place
+   * of the real ones. It must be added to the context of the write that stores the copy. No real version has one of
+   * these dots, so that context replaces no additional version.
    */
   readonly past: VersionVector;
   readonly changes: Uint8Array | undefined;
@@ -47,15 +48,18 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
 }
 
 /**
- * Chooses the made-up actor (a lifetime) whose dots stand for the history of the copied versions. If the same versions
- * are imported twice as siblings, they get the same lifetime, so that their changes count once. Copies that replace the
- * key's versions need a new lifetime, because each of their clocks will cover all events that the key has had.
+ * An import or an undo writes copies of versions, and gives the writes in their history made-up dots. This chooses the
+ * lifetime (the group of actors) for those dots.
+ *
+ * If the same versions are imported twice as siblings, they get the same lifetime, so that a merge counts their changes
+ * once. Copies that replace the key's versions need a new lifetime. Their clocks will cover all dots that the key has
+ * had, so with old dots each copy would seem to have seen the changes of the others.
  */
 function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTarget, hashing: Hashing): Lifetime {
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();
   const earlier = vector.lifetimes.filter(({ instance }) => instance === COPIED_INSTANCE);
   const same = keepsOthers ? earlier.findLast((each) => each.birth === birth) : undefined;
-  // A new lifetime gets a higher `boot` number than those of earlier imports, because a clock that is too large drops
-  // the lowest ones first.
+  // A new lifetime gets a higher `boot` number than those of the key's earlier imports. A vector clock that grows too
+  // large is pruned, starting with the lowest `boot` numbers, so the newest import's dots are dropped last.
   return { boot: same?.boot ?? (earlier.at(-1)?.boot ?? 0) + 1, birth };
 }

@@ -1,12 +1,14 @@
 /**
- * Renames the events in the clocks and records of a key's versions, so that copies can have the same history without
- * reusing real dots. A merge only asks which clock covers which mark, so it finds the same result. The new actors are
- * the chains of one lifetime that no node has, here X0 to X3:
+ * Renames the actors in the clocks and change records of a key's versions. An import or an undo writes copies of
+ * versions, which need the history of the originals, but must not reuse their real dots. A merge only asks which clock
+ * covers which dot, so it finds the same result after the renaming. The new actors, here X0 to X3, belong to a made-up
+ * lifetime that no node has:
  *
  *     Ada's clock   A: 1, B: 1     becomes   X0: 1, X1: 1, X2: 1
  *     Bob's clock   A: 1, C: 1     becomes   X0: 1, X1: 1, X3: 1
  *
- * X0 is the start of the copy's history. The marks in the records are renamed in the same way.
+ * X0 is an extra event that marks the start of the copies' history. The marks in the records are renamed in the same
+ * way.
  */
 import { sharedLimits } from "../../base/limits.js";
 import { compareActors, COPIED_INSTANCE, formatActor, isStartOfCopy } from "../../versions/actor.js";
@@ -30,8 +32,9 @@ export interface Renamed {
   /** The version's vector clock, with its actors renamed. */
   readonly past: VersionVector;
   /**
-   * The version's change record, with its actors renamed. It has no placeholders, so it does not depend on the dot or
-   * the timestamp that the copy will get.
+   * The version's change record, with its actors renamed. A record normally refers to its own version's dot and
+   * timestamp by placeholders. This one spells them out, so it stays valid when an import stores it in a new version
+   * with another dot.
    */
   readonly changes: Uint8Array;
 }
@@ -44,9 +47,9 @@ const ACTORS_MAX = 8_192;
 const DOTS_BEYOND_BYTES = 65_536;
 
 /**
- * The artificial first event in the history of an imported or restored version. It replaces the empty marks that mean
- * "before all writes". Otherwise this version and one that knows nothing of the import would seem to have started from
- * the same empty key, and their counters would be added up.
+ * The artificial first event in the history of an imported or restored version. In a change record, an empty list of
+ * dots means "before all writes", and the copy has this event in its place. Otherwise the copy and a version that knows
+ * nothing of the import would seem to have started from the same empty key, and a merge would add up their counters.
  */
 function startOf({ boot, birth }: Lifetime): Dot {
   return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
@@ -67,8 +70,9 @@ export function renamed(
   const clocks = versions.map(({ clock }) => clock);
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
-  // A put without a read is useful to a merge even without a change record, because it is known to have overwritten its
-  // counters.
+  // A version is plain if it tells a merge nothing about what its write has changed. If all are, there is no history
+  // worth copying. A put without a read is not plain even without a change record, because it is known to have
+  // overwritten its counters.
   const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
@@ -96,7 +100,10 @@ export function renamed(
   });
 }
 
-/** An actor, and how many of its events each version has seen. */
+/**
+ * One actor in the histories of the versions that are copied. `seen` has, for each version, the actor's counter in that
+ * version's vector clock.
+ */
 interface Column {
   readonly actor: Actor;
   readonly seen: readonly number[];
@@ -105,9 +112,10 @@ interface Column {
 }
 
 /**
- * Lists the actors in all the versions' clocks and records, sorted. Undefined if there are too many. A clock stores
- * consecutive actors (chains) with equal counters as one run. Only the first actor of each run is listed, unless a
- * record mentions the others.
+ * Lists the actors in all the versions' clocks and change records, sorted. Undefined if there are too many.
+ *
+ * A vector clock is run-length encoded: consecutively numbered actors with equal counters take one entry. Only the
+ * first actor of each such run is listed, unless a change record mentions the others.
  */
 function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): Column[] | undefined {
   const named = new Set<Actor>();
@@ -139,9 +147,10 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
 }
 
 /**
- * Selects the actors that the renamed clocks must keep. An actor that no change record mentions is needed only if it
- * distinguishes the common ancestors of different pairs of versions. So copying a copy needs no more actors than the
- * first copy has.
+ * Selects the actors to keep when the versions' clocks are renamed for an import or an undo. The actors that change
+ * records mention are kept. Any other actor matters only if two versions share writes of it that a third lacks, so that
+ * the two have a later common ancestor. It is left out if a kept actor has the same counters in all versions. So clocks
+ * do not grow when a copy is copied again.
  */
 function neededOf(columns: readonly Column[]): Column[] {
   const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
@@ -203,8 +212,9 @@ class Names {
         since: this.since(provenance.since),
       },
       marks: this.since(marks),
-      // The root always gets removals, so that the copy counts as having removed any field that only the overwritten
-      // value had.
+      // The root's `removals`, the writes that may have removed fields, must not be empty, so `since` fills in the
+      // artificial first event of the copy. The copy may overwrite a value with more fields, and must count as having
+      // removed those.
       removals: isRoot ? this.since(removals) : this.#marks(removals),
       earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
       tally: tally && {

@@ -24,9 +24,12 @@ import { contentOf, linesOf } from "../record/contents.js";
 type Rename = (since: Marks) => Marks;
 
 /**
- * Seals the earlier values in `roots`, the versions' change records, again with the renamed dots as their salt. A value
- * must first be recovered from all versions together. If that fails, it keeps its old digest and loses its secret
- * share, so it stays unknown.
+ * Seals the earlier values in `roots`, the versions' change records, again after an import or an undo has renamed their
+ * dots. That is needed because the digest and the secret share of a sealed value are salted with the dots of the writes
+ * that set it.
+ *
+ * Each value must first be recovered from all versions together. If that fails, it keeps its old digest and loses its
+ * secret share, so it stays unknown.
  */
 export function sealAgain(
   versions: readonly MergeVersion[],
@@ -116,8 +119,9 @@ class Revealed {
 }
 
 /**
- * The entry's sealed earlier values that must be sealed again when dots are renamed, because their salt contains dots.
- * That excludes the ancestor which is stored with a carried conflicting value, whose salt has none.
+ * The entry's sealed earlier values whose digests are salted with dots. They must be sealed again when an import or an
+ * undo renames those dots. The entry of a carried conflicting value has none: it stores the value from before its
+ * conflict, which is sealed without dots in the salt.
  */
 function saltedIn(entry: PathEntry): Earlier[] {
   return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];

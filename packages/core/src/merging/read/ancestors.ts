@@ -89,8 +89,8 @@ class Cut {
     if (this.isWitness === undefined) return undefined;
     if (isBeforeAllWrites(this.events) && !hasInitialValue(path)) return { value: undefined };
     if (this.#olds.has(path)) return this.#olds.get(path);
-    // Reconstructing a list can lead to its elements, and from those back to the list. Caching "not known" in advance
-    // ends such a cycle.
+    // Reconstructing the old value of a list may need the old values of its elements, and an element's may in turn need
+    // the list's. Caching "not known" for this path in advance ends such a recursion.
     this.#olds.set(path, undefined);
     const old = this.#find(path);
     this.#olds.set(path, old);
@@ -98,16 +98,19 @@ class Cut {
   }
 
   /**
-   * Finds what the path held after the writes in `events`. It uses the versions that have seen all those writes (the
-   * witnesses), and tries the cheapest source first: a witness that has not changed the path since, then an earlier
-   * value in a record, and then undoing a witness's changes part by part.
+   * Finds what the path held just after the writes in `events`. Only the versions that have seen all those writes can
+   * tell (`witnesses`). The cheapest source is tried first:
+   * 1. The present value of such a version, if it has not changed the path since.
+   * 2. An earlier value that its change record keeps.
+   * 3. Its present value, with its later changes undone member by member.
    */
   #find(path: MergePath): Old {
     const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
     if (unchanged?.at.value !== undefined) return { value: unchanged.at.value };
-    // A default or a migrated field that a schema has derived from the old data counts as part of the old value. A
-    // version that lacks the path may just come from a client without that schema.
+    // A version may have a default or a migrated field here, which its client's schema has computed from the old data.
+    // That counts as part of the old value, even if another version lacks the path: the other version may just come
+    // from a client without that schema.
     const derived = witnesses.find(({ at }) => isDerivedFrom(at, this.events));
     if (derived !== undefined) return { value: derived.at.value };
     const replaced = this.#replacedAt(path);
@@ -219,8 +222,9 @@ interface Move {
 }
 
 /**
- * Undoes additions and removals of keys. It begins with the newest write, because each index refers to the list as its
- * writer saw it.
+ * Reconstructs an earlier list of member names or element IDs from the present `keys`, by undoing the additions and
+ * removals in `moves`. The newest write is undone first, because the index stored with a removal refers to the list as
+ * that writer saw it.
  */
 function movedBack(keys: string[], moves: Move[]): string[] {
   const writes = new Map<number, Move[]>();

@@ -16,8 +16,9 @@ import { isJsonList, isJsonObject } from "../values/json.js";
 import { isReadAs05, MergePath, type Side } from "./merge-path.js";
 
 /**
- * Groups the sides by the candidate from which they descend. It returns only groups of at least two sides, of which one
- * has edited the candidate while its conflict was open.
+ * For a path with an open conflict: groups the sides by the conflicting value from which they descend, so that
+ * concurrent edits of one such value can be merged. It returns only groups of at least two sides, of which one has
+ * edited the value while the conflict was open.
  */
 export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][] {
   const groups: { readonly origin: Marks; readonly sides: Side[] }[] = [];
@@ -52,9 +53,9 @@ export function alikeAmong(path: MergePath, sides: readonly Side[]): Side[][] {
 }
 
 /**
- * Whether two of these sides are different values of one open conflict, which a later write has stored again. Each
- * one's clock then covers the changes of the other, so a merge part by part would wrongly treat those changes as
- * superseded.
+ * Whether two of these sides are different values of one open conflict, which a later write has stored again. That
+ * write had read both values, so the clock of each side covers the changes of the other. If the two were merged member
+ * by member, each would wrongly seem to have seen and overwritten the other's changes.
  */
 function haveRivals(sides: readonly Side[]): boolean {
   const carriers = sides.flatMap(({ at, version: { clock } }) => {

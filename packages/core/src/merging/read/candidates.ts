@@ -43,7 +43,10 @@ export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate
   return candidates.sort((a, b) => a.stamp - b.stamp);
 }
 
-/** Adds to the candidates what a write needs to carry them over into its new versions (record/carried.ts). */
+/**
+ * Adds to each conflicting value its history, such as the writes that set it. A write that leaves the conflict open
+ * needs this to store the values again in its new versions (record/carried.ts).
+ */
 export function markedCandidates(candidates: readonly Candidate[], sides: readonly Side[]): MarkedCandidate[] {
   const origins: Marks[] = [];
   const marked = candidates.toReversed().map((candidate): MarkedCandidate => {
@@ -54,13 +57,15 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
       ({ at: each }) => marksOfChanges(each),
     );
     let origin = boundedMarks(holders, ({ at: each }) => carriedBy(each.node?.entry)?.origin ?? marksOfChanges(each));
-    // If conflicting edits have split one candidate in two, both halves have the same `origin` (the write that set the
-    // value). Each needs its own, or later merges would treat them as one candidate again.
+    // Two concurrent edits of one conflicting value may conflict with each other, and so turn it into two. Both then
+    // have the same `origin`, the write that first set the value. Each needs its own, or later merges would treat them
+    // as one value again.
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
-    // Keep the entries for the value's parts only if it will be stored as edited, with `marks` that differ from
-    // `origin`. Otherwise `isCarrier` in merge-path.ts would take those entries for a sign that the conflict is over.
+    // Keep the record's entries for the value's members only if the value will be stored as one that was edited during
+    // its conflict, which it shows by `marks` that differ from `origin`. In an unedited value, entries for members mean
+    // that a later write has ended the conflict (`isCarrier` in merge-path.ts).
     const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
     return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };

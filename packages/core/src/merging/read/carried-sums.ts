@@ -30,8 +30,9 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
     const entry = side.at.node?.entry;
     for (const total of carriedBy(entry) && entry?.tally ? tallyBesideCopies(side, sides).totals : []) {
       const known = latest.get(formatActor(total.dot.actor));
-      // Keep each actor's latest running total. If two end at the same write, the one with fewer receipts is newer,
-      // because a duplicate increment has since been subtracted from it.
+      // Keep each actor's latest running total of increments. Two totals may end at the same write and still differ, if
+      // a merge has subtracted an increment that a retry had applied twice. That also removes the increment's receipt,
+      // so the total with fewer receipts is the newer one.
       const lead = known === undefined ? 1 : total.dot.n - known.dot.n || known.receipts.length - total.receipts.length;
       if (lead > 0) latest.set(formatActor(total.dot.actor), total);
     }
@@ -65,7 +66,8 @@ function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefin
     const mine = own.get(formatActor(dot.actor));
     const isSame = mine?.from === from;
     if (isSame ? mine.dot.n > dot.n : version.clock.covers(dot)) continue;
-    // The side has seen some of this total's increments, but its tally does not say what they add up to.
+    // The side has seen only some of the increments in this actor's total, and its tally does not say what those add up
+    // to. The missing amount cannot be computed, so the side stays unchanged.
     if (!isSame && version.clock.get(dot.actor) >= from) return side;
     value = addDecimals(value, isSame ? addDecimals(sum, mine.sum, -1) : sum) as Decimal;
     if (isSame || mine === undefined) own.set(formatActor(dot.actor), total);

@@ -53,7 +53,8 @@ export function changedPaths(root: MergePath, ancestors: Ancestors, count: numbe
     for (const key of interleaved(levels.map(({ parts }) => [...(parts?.keys() ?? [])]))) {
       const child = path.below(shape, key);
       if (tokens.size > 0) tokens.delete(child.trail.token);
-      // If all versions have added the same part, it is a change in each, even if it has no entry of its own.
+      // If all versions have added the same member or element, list it as a change of each. This needs a comparison
+      // with the common ancestor, because no change record has an entry for it.
       if (child.sides.every(({ at }) => at.node === undefined) && isNewInAll(child)) note(child, sameJson);
       else visit(child);
     }

@@ -91,24 +91,28 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   const byTotals = (a: Counter, b: Counter): Decimal | undefined => {
     const one = addUnseen(a, b);
     const other = addUnseen(b, a);
-    // Adding in either direction gives the same sum, unless the sides have counted from different start values, such as
-    // two defaults. Neither sum is then more right than the other.
+    // `one` is the value of `a` plus the increments that only `b` has seen, and `other` is the reverse. They are equal
+    // unless the sides have counted from different start values, such as two defaults. Neither is then more right than
+    // the other, so the counter is not added up.
     if (one !== undefined && other !== undefined && compareDecimals(one, other) !== 0) return undefined;
     return one ?? other ?? byStart(a, b);
   };
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // The rule `count` (a number in a DynamoDB item) records every increment in a tally. Any other change was an
-    // assignment. Assignments of the same value count as one, unless one of them has reset increments of the other
-    // side.
+    // The rule `count` is for a number in a DynamoDB item, whose increments are all in its tally. So if the tallies
+    // could not be added up, a side has assigned the number. If both have assigned the same value, their later
+    // increments are added to it, unless one assignment has overwritten increments of the other side.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(path, a.clock, b.clock);
-    // Both sides have resolved the same conflict. If they chose the same number, that counts as one resolution.
+    // The counter was in conflict in the common ancestor, and both sides have resolved that. If they chose the same
+    // number, their later increments are added to it.
     if (old === "open") return fromEqualStarts(a, b);
-    // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. So
-    // only equal start values are merged. Release 0.2 is exempt, because all its writes added.
+    // Both sides have created the key, and their change records no longer tell whether they set the counter or added to
+    // 0. So they are merged only if they started from the same number. That doubt does not exist for release 0.2, in
+    // which a write always added to a counter.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
-    // The counter did not exist in the common ancestor, yet neither side starts from 0. So a schema migration has
-    // created it on each side, from different data. Adding the two would count their shared part twice.
+    // The counter did not exist in the common ancestor, yet neither side has counted from 0. So on each side a schema
+    // migration has computed the start value from other fields. Both start values include the amount that those fields
+    // had in the ancestor, so their sum would count it twice.
     if (typeof old === "object" && old.value === undefined && isCounted && startOf(a) !== 0 && startOf(b) !== 0)
       return undefined;
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
@@ -125,9 +129,9 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
 }
 
 /**
- * Whether a put has overwritten the first counter, and the second has not seen that put. A put in the history of an
- * imported or restored version does not count: the import gave it a new dot, but a writer that read the key before may
- * well have seen the original.
+ * Whether a put has overwritten the counter in the first argument, and the second argument's clock has not seen that
+ * put. A put in the history of an imported or restored version does not count. The import has given it a new dot, so a
+ * writer may well have seen the original put although its clock lacks that dot.
  */
 function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);
@@ -135,8 +139,9 @@ function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
 }
 
 /**
- * Merges the items into the first, one at a time. An item that cannot be merged yet is tried again later, when the
- * result has seen more writes. Undefined if one is left over.
+ * Merges the sides of a counter into the first, one at a time, with the function `merge`. If that fails for a side, it
+ * is tried again after the others, when the result's clock covers more writes. Undefined if some side cannot be merged
+ * at all.
  */
 function mergedPairwise<T extends { readonly clock: VersionVector }>(
   [first, ...others]: readonly T[],

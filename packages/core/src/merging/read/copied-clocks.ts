@@ -10,18 +10,21 @@ import type { Tally } from "../record/record.js";
 import type { Side } from "./merge-path.js";
 
 /**
- * Whether a set of writes, usually the intersection of two clocks, contains no write of the value. That is so if the
- * set is empty. It is also so if, of the history of an imported or restored version, it has only the artificial first
- * event (copies/renaming.ts). The clock of such a version also covers the versions that it replaced, but those are not
- * its ancestors.
+ * Whether this clock, usually the intersection of two versions' clocks, stands for the time before the value was first
+ * written. Two such versions have no common ancestor.
+ *
+ * That is so for an empty clock. It is also so for an import or an undo, which gives its versions a made-up history
+ * that begins with an artificial event (copies/renaming.ts), if the clock has only that event of the history. The clock
+ * may also cover the versions that the import has overwritten, but the imported values do not descend from those.
  */
 export function isBeforeAllWrites({ isEmpty, lifetimes }: VersionVector): boolean {
   return isEmpty || lifetimes.some(({ instance, runs }) => instance === COPIED_INSTANCE && runs.join() === "1,1");
 }
 
 /**
- * Whether two versions may contain the same increments under different dots, because an import or an undo has given
- * those writes new dots. Their counters must not be added up then.
+ * Whether the versions with these two clocks may contain the same increments under different dots. That can happen
+ * after an import or an undo, which gives new dots to the writes in a version's history. A merge must then not add up
+ * the two versions' counters.
  */
 export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
   const one = hasUnseenCopy(a.lifetimes, b);
@@ -30,9 +33,12 @@ export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
 }
 
 /**
- * The side's tally, without the receipts of increments that another side has restored or imported (I1173). The restored
- * version has replaced those increments, and has the same receipts under new dots. A merge would mistake the two sets
- * for retries and subtract one, although only the restored version counts them.
+ * The side's tally, without the receipts of those increments that an undo or an import has written again in another
+ * side (I1173).
+ *
+ * Such a restored version has overwritten the original increments, and has copies of them, with the same receipts under
+ * new dots. If this side kept its receipts, a merge would take each pair for a retry that was applied twice, and
+ * subtract one. But the sum includes only the restored version's copy, so the increment would be lost.
  */
 export function tallyBesideCopies({ at: { tally }, version: { clock } }: Side, sides: readonly Side[]): Tally {
   let { totals } = tally;

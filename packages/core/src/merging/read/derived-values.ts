@@ -22,7 +22,8 @@ export function yieldsTo(side: Side, other: Side): boolean {
   if (!isOnlyDerived(side.at, other.version.clock) || hasSeen(other, side)) return false;
   if (isOnlyDerived(other.at, side.version.clock))
     return (other.at.stamp - side.at.stamp || compareDots(other.version.dot, side.version.dot)) < 0;
-  // `other` also wins if it has only derived its value, but from a change that `side` has not seen.
+  // The value of `side` is only a schema's default or migrated field, so `other` wins if it has really changed the
+  // path. It also wins if its schema has computed its value too, but from newer data, which `side` has not seen.
   return hasUnseenEntry(other, side.version.clock) || isOnlyDerived(other.at, other.version.clock);
 }
 
@@ -39,8 +40,9 @@ export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Sha
     const levels = path.levels(shape);
     return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
       if (levels[there]?.parts?.has(key) === true) return false;
-      // The element is only in `side`, although no writer has inserted it there, and none has removed it from `other`.
-      // So it must be the same element under another id.
+      // This ID is only in the list of `side`, although no writer has inserted the element there, and none has removed
+      // it from the list of `other`. So `other` must have the same element, and its client's schema has given it a
+      // different ID.
       const elements = path.below(shape, key).sides;
       return isDerivation(elements[here]?.at.entry) && elements[there]?.at.node === undefined;
     });

@@ -38,8 +38,9 @@ export function showDocument(
   const shown = showValues(versions, rules, options);
   const deletes = racedAmong(versions);
   if (shown === undefined || deletes.length === 0) return shown;
-  // A conflict is identified by its path, so there can be only one at "". If the document is a list whose order is in
-  // conflict, that conflict is hidden until the one with the delete is resolved.
+  // A conflict between a delete and the document is reported at the root path "". A conflict is identified by its path,
+  // so there can be only one there. If the document is a list whose order is also in conflict, that conflict is hidden
+  // until the one with the delete is resolved.
   const whole = shown.questions.find(({ path, order }) => path === "" && order === undefined);
   const places = versions.flatMap(({ deleted }, at) => (deleted === true ? [] : at));
   const values = places.map((at) => versions[at] as MergeVersion);
@@ -72,7 +73,10 @@ export function showValues(
   return showValues(onlyJson, rules, options);
 }
 
-/** Creates a conflicting value that takes its timestamp, its site and its writer from the newest of `writes`. */
+/**
+ * Creates one value of a conflict about the whole document, such as a delete that was concurrent with an edit. It takes
+ * its timestamp, its site and its writer's name from the newest of `writes`.
+ */
 function candidateOf(value: Json | undefined, versions: number[], writes: readonly MergeVersion[]): Candidate {
   const { stamp, origin, sites, dot } = writes.reduce((newest, each) => (each.stamp > newest.stamp ? each : newest));
   return { value, versions, stamp, ...siteField(sites?.[dot.actor.instance]), ...writerField(origin?.writer) };

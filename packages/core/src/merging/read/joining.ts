@@ -24,9 +24,11 @@ interface Joined {
 }
 
 /**
- * The record node for a value that the merge takes from one side. A path without an entry inherits the entry above it,
- * and in the merged record that entry will include the writes of all sides. So if the `others` inherit different marks,
- * the value gets an explicit entry. Otherwise their writes would seem to have changed it.
+ * The node of the merged change record, for a value that the merge takes unchanged from one side.
+ *
+ * If the value's path has no entry of its own, it inherits the entry of an enclosing path. In the merged record, that
+ * enclosing entry will name the writes of all sides, which would then seem to have changed this value. So if the other
+ * sides (`others`) inherit different marks, the value gets an entry of its own.
  */
 export function takenAmong(
   { value, node, above }: Cursor,
@@ -40,15 +42,16 @@ export function takenAmong(
 }
 
 /**
- * The record entry for a merged value that was computed from the whole values of these cursors, for example by a merge
- * rule. It covers the changes of all of them.
+ * The change record's entry for a merged value that was computed from several sides' values as wholes, for example by
+ * the rule `max`. `cursors` has those sides. The entry's marks cover the changes of all of them.
  */
 export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathEntry {
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
   const stamp = Math.max(...cursors.map((at) => at.stamp));
-  // A number or a string has no paths below it that could have been removed, so `removals` need not cover all its
-  // changes.
+  // An entry's `removals` are the writes that may have removed paths below it. For an object or a list, any of its
+  // changes may have. A number or a string has no paths below it, so it keeps only the `removals` that the sides
+  // already have.
   const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
   const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
   const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
@@ -77,9 +80,10 @@ export function joinParts(
   return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
 
   /**
-   * The sides of a child whose value is equal in all versions. That value is not available here, and only its presence
-   * matters. `{}` stands in for it, because an object's marks also include the removals below it, and too many marks
-   * are safe.
+   * Returns the sides for the member or element called `token`, whose value is equal in all versions, so that their
+   * record entries can be merged. The value itself is not available here, so `{}` stands in for it. An object is the
+   * cautious choice: its marks also include the writes that may have removed something inside it, and extra marks never
+   * hide a change.
    */
   function below(token: string): Joined[] {
     const nodes = sides.map(({ at }) => at.node?.children?.get(token));
@@ -93,9 +97,10 @@ export function joinParts(
 }
 
 /**
- * Adds the removals of all sides to the record entry of a set's element. In a set, an addition wins over concurrent
- * removals, so the entry of the winning side does not mention them. If there are such removals, the entry's earlier
- * values are dropped, because they could give a wrong ancestor.
+ * For an element of a set: makes its entry in the merged change record name the removals of that element by all sides.
+ * In a set, an addition wins over concurrent removals, so the entry comes from the side that added it, which has not
+ * seen them. If there are such removals, the entry's earlier values are dropped, because they could give a later merge
+ * a wrong ancestor.
  */
 function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
   const { entry } = element;
@@ -124,8 +129,8 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
 }
 
 /**
- * Merges the sides' entries for this path, ignoring the entries of its children. The result also applies to the paths
- * below that have no entries.
+ * Merges the entries that the sides' change records have for one path, without those of the paths below it. The merged
+ * entry also applies to any path below that has no entry of its own.
  */
 function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
   const entries = cursors.map(({ node }) => node?.entry);
@@ -140,9 +145,9 @@ function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  // If one side has resolved a conflict by keeping an object, and another has edited inside that object, the merged
-  // entry must stay exact. As a mere upper bound, it would no longer prove to later merges that the resolution took
-  // place.
+  // An entry is exact if its writes are known to have changed the path. If one side has resolved a conflict by keeping
+  // an object, and another has edited inside that object, the merged entry must stay exact. Otherwise it would no
+  // longer prove to later merges that the resolution took place.
   const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
   return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
 }

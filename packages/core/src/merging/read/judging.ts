@@ -23,15 +23,16 @@ export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
 
 /** Drops each side that is superseded: another side has seen all its changes, and has a change that it has not seen. */
 export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
-  // Usually one side supersedes all others. So `last` remembers the side that superseded the previous one, and is tried
-  // first.
+  // Usually one side supersedes all others. So `last` remembers the most recently found superseding side, which is
+  // tried first and saves a search.
   let last: Side | undefined;
   const left = sides.filter((side) => {
     const supersedes = (other: Side): boolean => hasSeen(other, side) && !hasSeen(side, other);
     if (last === undefined || !supersedes(last)) last = sides.find(supersedes);
     return last === undefined;
   });
-  // Marks that are only upper bounds can make the sides supersede each other in a cycle. Then all of them stay.
+  // No side is left if the sides supersede each other in a cycle. That can happen if their marks are only upper bounds,
+  // and name writes that did not really change the path. All sides are kept then.
   return left.length === 0 ? sides : left;
 }
 
@@ -51,7 +52,8 @@ export function withoutDecided(
   const carrying = sides.filter(({ at }) => carriesAny(at));
   if (carrying.length === 0) return sides;
   const changes = new Map(carrying.map((side) => [side, changesOf(side)]));
-  // A write that resolved a conflict over an enclosing object has its entry there, and none at this path.
+  // Whether this side has resolved the conflict by a write of a whole enclosing object, after seeing all conflicting
+  // values. Its change record then has the resolution's entry at that object, and no entry at this path.
   const hasDecidedAbove = ({ at: { node, entry }, version }: Side): boolean =>
     node === undefined &&
     isDecision(entry) &&
@@ -59,14 +61,15 @@ export function withoutDecided(
       ([side, marks]) => coversAll(version.clock, marks) && !coversAll(side.version.clock, entry.marks),
     );
   if (sides.some(hasDecidedAbove)) return sides.filter((side) => !changes.has(side));
-  // The sides whose conflict is at a deeper path are dropped together or not at all. If only some of them stayed, the
-  // conflicting values of the others would be lost.
+  // Some sides carry a conflicting value not at this path, but somewhere inside its object or list. Those sides are
+  // dropped all together or not at all. If only some stayed, the conflict would lose the values of the dropped ones.
   const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
   const decided = new Set<Side>();
   /**
-   * The sides that were dropped because a second write has stored the same conflicting values. After that, the
-   * remaining versions of the first write must not displace any side, or the values could be lost from both writes.
+   * The sides that were dropped because another write carries the same conflicting values, as when two writers have
+   * read the same conflict. One write's versions must survive. So once a side is in this list, the other versions of
+   * its write must not cause any side to be dropped, or a value could be lost from both writes.
    */
   const yielded: Side[] = [];
   for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
@@ -85,10 +88,10 @@ export function withoutDecided(
 }
 
 /**
- * Drops the values of an old conflict that another side has resolved or stored again, like {@link withoutDecided}. This
- * variant also handles values that were edited while their conflict was open. A write that has seen the original value
- * replaces it, even if it has missed an edit. But the edit must not be lost, so a side stays if it has an edit that the
- * remaining sides lack.
+ * Drops each side that holds a value of an old conflict, if another side has seen that value and has resolved the
+ * conflict or stored the value again. Unlike {@link withoutDecided}, this also handles values that were edited while
+ * their conflict was open. A write that has seen the unedited value counts as replacing it. But the edit must not be
+ * lost, so an edited side stays if the remaining sides lack its edit.
  *
  * Each of `groups` has sides that will be merged with each other, and so are dropped together or not at all.
  */
@@ -121,24 +124,30 @@ export class Judge {
   ) {}
 
   /**
-   * Drops each side whose value still equals its common ancestor with every side that differs from it.
+   * Drops each side that has not changed the path. A side is compared with every side that has a different value, and
+   * its own value must equal the common ancestor of each such pair.
    *
-   * It must be every side, and not just one. A side that has removed the path looks unchanged next to a side that never
-   * saw the path, and dropping it for that reason would lose the removal.
+   * One pair is not enough. Suppose that Ada has removed a field, Bob still has it, and Cy never saw it. The ancestor
+   * of Ada and Cy lacks the field, so Ada looks unchanged there, and dropping her side for that reason would lose the
+   * removal.
    */
   withoutUnchanged(sides: readonly Side[]): readonly Side[] {
     const left = sides.filter((side) => !this.#hasVerdictAgainstAll(side, sides, "unchanged"));
     return left.length === sides.length || left.length === 0 ? sides : this.withoutUnchanged(left);
   }
 
-  /** Whether each side is known to have a change that no side with another value has seen. */
+  /**
+   * Whether the sides are really in conflict: each is known to have changed the path since its common ancestor with
+   * every side that has a different value.
+   */
   isConflict(sides: readonly Side[]): boolean {
     return sides.every((side) => this.#hasVerdictAgainstAll(side, sides, "changed"));
   }
 
   /**
-   * Whether `side` is `changed`, or `unchanged`, since its common ancestor with every side that has a different value.
-   * False if no side has a different value.
+   * Whether `#verdict` gives `verdict` for `side` against every side that has a different value. That is, `side`
+   * has `changed` the path since each of those common ancestors, or has left it `unchanged` since each. False if no
+   * side has a different value.
    */
   #hasVerdictAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
@@ -154,20 +163,24 @@ export class Judge {
   #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
     if (yieldsTo(side, other)) return "unchanged";
     if (hasUnseenEntry(side, other.version.clock) || yieldsTo(other, side)) return "changed";
-    // A put that overwrites a counter is a change even if it writes the old number, because it resets the counter.
+    // A put that overwrites a counter counts as a change even if it writes the number that the counter already had. Its
+    // writer means "set it to this number", so concurrent increments must not simply win.
     if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
-    // No write has touched this path. The other side has it from its default (`initial`) value, so this side has not
-    // removed it.
+    // No write has changed this path in either side. `other` has it only from the default (`initial`) document with
+    // which its writer started. So `side` lacks the path without having removed it.
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
-    // Both sides have seen the same changes and still differ, so earlier merges must have used different rules.
+    // Each side has seen all changes of the other, and yet their values differ. They must come from earlier merges
+    // under different merge rules, so it is not known which side has changed.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     if (lacksDerived(side, other)) return "unchanged";
     if (lacksDerived(other, side)) return "changed";
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
-    // The result "other" means that the ancestor differs from all present values, so this side has changed. That does
-    // not hold for the order of a list, because the list of ids also differs when an element is only added.
+    // `old` is "open" if the path was in conflict in the common ancestor. It is "other" if only a digest of the
+    // ancestor's value is known, and that matches no present value. In both cases `side` has changed the path. The
+    // order of a list is an exception: its value is the list of IDs, whose digest also differs if an element was only
+    // added, and nothing was moved.
     return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
 }

@@ -63,8 +63,8 @@ export class MergePath {
   ) {}
 
   /**
-   * How the values of these sides can be split for a merge: as objects, as sets, or as lists with ids. Undefined if
-   * they have no such shape in common.
+   * How the values of these sides can be split into parts that merge separately: as objects, as sets, or as lists whose
+   * elements have an ID field. Undefined if no one way fits all of them.
    */
   shapeOf(sides: readonly Side[]): Shape | undefined {
     const values = sides.map(({ at }) => at.value);
@@ -132,9 +132,10 @@ export class MergePath {
 
 function levelOf(trail: Trail, { at: whole, version }: Side, shape: Shape): Level {
   const parts = partsIn(whole.value, shape);
-  // A value that cannot be split in this shape gets one upper bound for all parts. A list may still contain any
-  // element, so its parts count as changed by the version's own write. Any other value has certainly had no such parts
-  // since its last change.
+  // If the version's value cannot be split in this shape, its change record has no entries for the single members or
+  // elements. They all get the same marks, as an upper bound of their last changes. A list that cannot be split, for
+  // example because its IDs are not unique, may still contain any element, so that bound is the version's own write.
+  // Any other value, such as a number, has had no such parts since its own last change.
   const marks = isJsonList(whole.value) ? [version.dot] : undefined;
   const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : withElementEntries(trail, whole, shape);
   return { at, parts, above: at.forParts };

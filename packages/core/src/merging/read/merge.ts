@@ -80,8 +80,9 @@ function merged(placed: readonly Placed[], count: number, rules: MergeRules, opt
   const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
-  // If a version equals the merged value, that version's exact bytes are returned. The draft is then taken from it too,
-  // so that both have the same order of members.
+  // If a version equals the merged value, its bytes are returned as they are, without printing the value anew. The
+  // result's `draft`, which equals the merged value when there is no conflict, is then taken from that version too.
+  // That way `draft` and `bytes` have their members in the same order.
   const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
   const print = (result: Json): string =>
     kind === "text" && typeof result === "string" ? result : printJson(result, like);

@@ -26,7 +26,7 @@ import { isCarrier, isReadAs05, type MergePath, type Side } from "./merge-path.j
 interface Place {
   readonly side: Side;
   readonly id: Json;
-  /** The id as canonical JSON. */
+  /** The element's ID, as canonical JSON. */
   readonly key: string;
   readonly move: Run | undefined;
   /** The writes that have put the element at this position, by moving or adding it. */
@@ -95,8 +95,9 @@ export function mergedMoves(
 }
 
 /**
- * Describes the position of one element in `side`, whose value is the list's order. `element` is the same version's
- * side at the path of the element itself, and shows which write added it.
+ * Describes the position of one list element in one version. `side` is that version's order of the list, whose value is
+ * the list of IDs. `element` is the same version's side at the element's own path, and shows which write added it.
+ * `move` is the element's last recorded move, if it has one.
  */
 function placeOf(side: Side, id: Json, key: string, move: Run | undefined, element: Side): Place {
   const entry = element.at.node?.entry;
@@ -110,16 +111,20 @@ function hasSeen({ side }: Place, marks: Marks): boolean {
 }
 
 /**
- * Compares the positions of one element in all sides, and sets their `label` and `isLeft`. A move that all sides have
- * seen does not distinguish positions, so it is left out of the label.
+ * Compares the positions that all sides give to one list element. It gives each a `label`, which is equal for equal
+ * positions, and sets `isLeft` on those from which a later move has taken the element away.
+ *
+ * A label consists of the element's ID and the dots of the writes that put it there. Those dots are left out if all
+ * sides have seen them.
  */
 function compare(places: readonly Place[]): void {
   for (const place of places) {
     if (places.some((other) => other.isCarried || !hasSeen(other, place.marks)))
       place.label += ` ${place.marks.map(formatDot).join()}`;
   }
-  // In an open conflict, each stored order has seen the positions in the others. That does not mean that it has
-  // replaced them.
+  // A write that leaves a conflict about the order open stores each conflicting order again (`isCarried`). Each of
+  // those versions has then seen the element's positions in the others, but that does not mean that it has moved the
+  // element away from them.
   const replaces = (later: Place, place: Place): boolean =>
     later.label !== place.label &&
     hasSeen(later, place.marks) &&
@@ -129,9 +134,9 @@ function compare(places: readonly Place[]): void {
 }
 
 /**
- * Finds the elements that two sides have independently moved to the same position, and gives both positions one label,
- * so that they do not conflict. Two positions are the same if they follow the same element, counting only the elements
- * that both lists have.
+ * Finds the list elements that two sides have independently moved to the same position. Both positions get the same
+ * `label`, so that the merge treats them as one, and reports no conflict. Two positions are the same if they follow the
+ * same element, counting only the elements that both lists have.
  */
 function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (key: string) => readonly Place[]): void {
   const pairsOf = (list: readonly Place[], side: Side | undefined): (readonly [Place, Place])[] =>
@@ -150,32 +155,37 @@ function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (ke
 }
 
 /**
- * Given the positions of one element in all sides, returns those that may win, the newest move last. Different
- * positions in the result are a conflict. Outdated positions are dropped, and a mere swap with a neighbor loses against
- * any other move.
+ * Takes the positions that the sides give to one list element, and returns those that the merged list may use, the
+ * newest move last. If they differ from each other, the order is in conflict. A position is dropped if a later move has
+ * taken the element away from it. A mere swap with a neighbor loses against any other move, because its writer may have
+ * meant to move the neighbor.
  */
 function contendersAmong(places: readonly Place[]): Place[] {
   const standing = places.filter(({ isLeft }) => !isLeft).sort((a, b) => a.side.at.stamp - b.side.at.stamp);
   const isCertain = ({ label, move, isCarried }: Place): boolean =>
     standing.some((other) => other.label !== label && (isCarried || !hasSeen(other, move?.changed ?? NO_MARKS)));
   const labels = standing.filter(isCertain).map(({ label }) => label);
-  // If the writers have only added the element, or swapped it with a neighbor, it stays where the oldest version has
-  // it.
+  // No side is known to have moved this element: the writers have only added it, or swapped it with a neighbor. It then
+  // stays where the oldest version has it.
   if (labels.length === 0) labels.push((places.find(({ isLeft }) => !isLeft) as Place).label);
   return standing.filter(({ label }) => labels.includes(label));
 }
 
 interface Merging {
   readonly sides: readonly Side[];
-  /** The labels of all positions that any side gives to any element, in their merged order. */
+  /**
+   * Every position that any side gives to any element of the list, in the merged order. Each is named by its
+   * `Place.label`.
+   */
   readonly order: readonly string[];
   readonly since: Marks;
 }
 
 /**
- * Builds the merged order, or one order for each side that takes part in a conflict. `elements` has, for each element,
- * the positions that may win. If an element is in conflict between other sides, a side's order uses the newest of those
- * positions.
+ * Builds the merged order of a list. `elements` has, for each element, the positions that it may take. If an element
+ * has several different ones, the order is in conflict, and the result has one order for each side that supplies such a
+ * position. Each of these orders uses that side's own position for an element, or the newest position if that side
+ * supplies none.
  */
 function resultsOf(elements: readonly (readonly Place[])[], { sides, order, since }: Merging): Side[] {
   const disputes = new Set(elements.filter((places) => places.some(({ label }) => label !== places[0]?.label)));

@@ -47,7 +47,8 @@ export function mergedOrder(
   const all = interleaved(orders());
   if (!orders().every((order) => inSameOrder(all, order))) {
     sides = withoutRepeatedOrders(withoutDecided(withoutSuperseded(sides)));
-    // Ignore elements that were added or removed concurrently: the position of a new element is not a move.
+    // The orders are compared without the elements that were added or removed concurrently. A writer that inserts an
+    // element has not moved anything, so its position must not make two orders conflict.
     const added = new Set(
       sides.every(isCarrier) ? [] : all.filter((key) => isAddedOrRemovedConcurrently(element(key), sides)),
     );
@@ -56,7 +57,8 @@ export function mergedOrder(
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
     const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
-    // Try the recorded moves again, because the sides whose records lack them may have been dropped by now.
+    // Try again to merge the order move by move. That needs every side's change record to list its moves, and the sides
+    // whose records do not may have been dropped by now.
     moved = mergedMoves(path, sides, element);
     if (moved !== undefined) return { sides, moved };
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
@@ -69,10 +71,12 @@ export function mergedOrder(
 }
 
 /**
- * Puts the sides that have recorded a move first, because `interleaved` follows the first order. This matters if both
- * sides have created the list: all elements then count as added, and comparing the orders cannot show the move. Only
- * versions whose record has an annex, which release 0.4 introduced, are preferred, so that the merge of older siblings
- * does not change.
+ * Puts first the sides whose change records show that they have reordered the list, because the merged order follows
+ * the first side wherever the sides differ (`interleaved`). This matters if both sides have created the list: all
+ * elements then count as added, so comparing the orders cannot show who has moved one.
+ *
+ * Only versions from release 0.4 or later are preferred, which have an annex in their record. That way older siblings
+ * still merge to the same value as before.
  */
 function moversFirst(sides: readonly Side[]): Side[] {
   const hasMoved = (side: Side): boolean =>
@@ -81,8 +85,9 @@ function moversFirst(sides: readonly Side[]): Side[] {
 }
 
 /**
- * Two earlier merges may have put the same concurrent additions in different positions. Such orders differ although
- * they have seen the same changes, so only the newest of them is kept.
+ * Among sides that have seen the same changes of a list's order, drops those whose order differs from that of the
+ * newest. Such orders can differ although no writer has moved anything, because two earlier merges may have placed the
+ * same concurrently added elements differently.
  */
 function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
   const haveSameChanges = (a: Side, b: Side): boolean => {
@@ -97,8 +102,9 @@ function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
 }
 
 /**
- * Whether one of `sides` has not seen the element's addition, or has not seen a removal of it that is not in conflict
- * with an edit.
+ * Whether a list element was added or removed by a write that one of `sides` has not seen. `element` has all versions'
+ * sides at the element's own path. A removal does not count if another version has concurrently edited the element,
+ * because the element may then stay in the list.
  */
 function isAddedOrRemovedConcurrently(element: readonly Side[], sides: readonly Side[]): boolean {
   return element.some(({ at: { entry }, version: { clock } }) => {

@@ -1,6 +1,7 @@
 /**
- * Finds the clients that have set the conflicting values of a key. A version's own writer may be a different client,
- * which has only stored those values again while editing another field (I1630).
+ * Finds the names of the clients that have set the conflicting values of a key. The client that wrote a version need
+ * not be one of them. It may have edited another field, and only stored the conflicting values again to keep their
+ * conflict open (I1630).
  */
 import { weightOfVersions } from "../../base/computation.js";
 import { ok } from "../../base/failure.js";

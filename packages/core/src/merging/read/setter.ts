@@ -21,14 +21,15 @@ export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[])
   if (carried !== undefined) return carried.setter;
   if (mayBeRewritten(version, sides)) return undefined;
   const marks = at.value === undefined ? at.ownMarks : newest.marks;
-  // Prefer a write that some side has not seen. A write that all sides have seen cannot be the cause of the conflict.
+  // `marks` may name several writes that could have set the value. Prefer one that some side has not seen, because a
+  // write that all sides have seen cannot be the cause of the conflict.
   return (marks.find((dot) => sides.some((side) => !side.version.clock.covers(dot))) ?? marks[0])?.actor.instance;
 }
 
 /**
- * Whether the version may be one of several in which a single write has stored older values again. An undo and an
- * import do that, and so does a write that carries candidates without records. The version's dot then says nothing
- * about where its value was set.
+ * Whether the version may only repeat an older value, as one of several siblings that a single write has stored. An
+ * undo and an import write such siblings. So does a write that keeps a conflict open in a bucket without change
+ * records. The version's dot then does not tell at which node or site its value was first set.
  */
 export function mayBeRewritten(version: MergeVersion, all: readonly Pick<Side, "version">[]): boolean {
   const { changes, origin, clock, dot } = version;

@@ -67,8 +67,8 @@ interface Contest {
   /** Whether all remaining sides have the same value. */
   readonly isEqual: boolean;
   /**
-   * Whether step 3 has already dropped the values of an earlier conflict that a later write has replaced. That step
-   * gives a wrong result if it runs twice at one path.
+   * Whether `#followOpenConflict` has already dropped the sides that hold outdated values of an earlier conflict. It
+   * must do so only once for a path: a second run could drop the last remaining copies of those values.
    */
   readonly isSifted: boolean;
 }
@@ -77,8 +77,9 @@ export class Walk {
   /** The conflicts that the merge has found, unless `isRecorded` is set. */
   readonly open: OpenPath[] = [];
   /**
-   * The conflicts that the merge has found if `isRecorded` is set, with what the following write needs to keep them
-   * open.
+   * If the option `isRecorded` is set, the merge is made for a write, and collects its conflicts here instead of in
+   * `open`. Each comes with the history that the write needs to store the conflicting values again, and so keep the
+   * conflict open.
    */
   readonly questions: CarriedConflict[] = [];
   readonly #unequal = new Map<Json, Json>();
@@ -114,8 +115,9 @@ export class Walk {
   }
 
   /**
-   * Step 1. Drops each side whose changes another side has seen and built on. For a counter with an open conflict, the
-   * remaining sides then get the increments that they have missed.
+   * Step 1 of merging a path. Drops each side whose changes another side has seen and built on. If the path is a
+   * counter with an open conflict, each remaining side then gets the increments that were made during the conflict, and
+   * that it lacks.
    */
   #dropSuperseded({ trail: { rules } }: MergePath, taking: readonly Side[], isSifted: boolean): readonly Side[] {
     const sides = withoutSuperseded(taking);
@@ -139,11 +141,13 @@ export class Walk {
   }
 
   /**
-   * Step 2. Objects, sets and lists with ids are merged part by part.
+   * Step 2 of merging a path. Objects, sets and lists with ids are merged member by member, or element by element.
    *
-   * That does not work for a conflicting value that a write has stored again. Its clock covers the other values of its
-   * conflict, so their parts would count as removed. The exception is a list that has since been given a rule such as
-   * `set` or `by`, as long as none of its conflicting values has been dropped.
+   * That does not work for a conflicting value that a write has stored again to keep its conflict open. That write had
+   * read the other conflicting values, so any member that only they have would seem to have been removed by it.
+   *
+   * The exception is a list whose bucket has since got a merge rule for it, such as `set` or `by`, which can end the
+   * conflict. It applies only while all conflicting values are still among the sides.
    */
   #mergeByParts({ path, sides, isSifted }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -153,8 +157,8 @@ export class Walk {
   }
 
   /**
-   * Step 3, for a path that was already in conflict before. It drops the conflicting values that a resolution has seen,
-   * and merges concurrent edits of the same conflicting value.
+   * Step 3 of merging a path, for one that was already in conflict before the latest writes. It drops the conflicting
+   * values that a resolution has seen, and merges concurrent edits of the same conflicting value.
    */
   #followOpenConflict(
     { path, sides, isSifted }: Contest,
@@ -195,8 +199,9 @@ export class Walk {
   }
 
   /**
-   * Step 6. Merges lists without ids, and texts, item by item. Each group of sides with matching item identities is
-   * replaced by its merged result, or by one side for each conflicting value.
+   * Step 6 of merging a path. Merges texts line by line, and lists without ids element by element. Each of `sequences`
+   * is a group of sides whose records identify the items in the same way, so that they can be lined up. The group is
+   * replaced by one side with its merged value, or by one side for each conflicting value.
    */
   #mergeSequences({ path, sides }: Contest, sequences: readonly SequenceGroup<Side>[]): readonly Side[] {
     const merged = sequences.flatMap((group) => mergedSides(group, path.trail) ?? []);
@@ -208,9 +213,12 @@ export class Walk {
   }
 
   /**
-   * Merges concurrent edits of the values of an open conflict. Each group in `branches` has the edited copies of one
-   * conflicting value, and is merged into one value again. Edits that conflict with each other add further conflicting
-   * values, but only for the newest group: the other groups have the same edits, so none is lost.
+   * Merges concurrent edits that were made to the values of an open conflict. Each group in `branches` has the edited
+   * copies of one conflicting value, and is merged into one value again.
+   *
+   * If two edits conflict with each other, each outcome becomes a conflicting value of its own. That is done only for
+   * the group of the newest value. A write applies its edit to all conflicting values, so the other groups have the
+   * same edits, and none is lost.
    */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     if (branches[0]?.length === sides.length) {
@@ -238,8 +246,9 @@ export class Walk {
   #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
     const plainly = withoutCarrying(path, group);
     const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-    // If the group consists of edits of one conflicting value, the result keeps that value's entry, and so its origin
-    // and timestamp. Otherwise the result is a new value, whose entry covers the changes of all sides.
+    // The merged side needs an entry in the change record. If the group consists of edits of one conflicting value, the
+    // result keeps that value's entry, which says when and by which write it was set. Otherwise the result is a new
+    // value, whose entry covers the changes of the whole group.
     const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
     const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
     const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
@@ -252,9 +261,12 @@ export class Walk {
   }
 
   /**
-   * If one writer has removed a value or changed its type, the other writers' changes still merge with each other
-   * (I1473). This returns those merged sides. If the others conflict among themselves too, each stays a separate
-   * conflicting value, as it was written. Values that mixed their changes could not be told apart by their marks.
+   * If one writer has removed a value or changed its type, that is a conflict, but the other writers' edits of the
+   * value should still merge with each other (I1473). This merges them, and returns the resulting sides.
+   *
+   * If those edits also conflict with each other, they are not merged, and each stays a conflicting value as it was
+   * written. Partly merged values would all name the same writes in their marks, so later merges could not tell them
+   * apart.
    */
   #mergeAlike(path: MergePath, sides: readonly Side[]): Side[] {
     const merged = alikeAmong(path, sides)
@@ -288,9 +300,9 @@ export class Walk {
   }
 
   /**
-   * Whether equal values of a counter may hide increments that were not added up, as when two writers each change 10 to
-   * 9. That is ruled out if the sides have seen each other's changes, or have resolved the same conflict with the same
-   * number.
+   * Whether the sides of a counter, which all have the same number, may still stand for different increments. For
+   * example, two writers have each changed 10 to 9, and the right result is 8. That is ruled out if the sides have seen
+   * each other's changes, or have resolved the same conflict with the same number.
    */
   #mayHideChanges(path: MergePath, [first, ...others]: readonly Side[]): boolean {
     const { ancestors } = this.options;
@@ -380,7 +392,8 @@ export class Walk {
       const last = parts.at(-1)?.get(key);
       let outcome = plain(last, undefined);
       if (maySum || !parts.every((each) => sameJson(each.get(key), last, this.#unequal))) {
-        // A resolution of a conflict about the order may name an element that no version has.
+        // Skip an ID that no version has an element for. It can come from the list's order, if a caller has resolved a
+        // conflict about the order with that ID in it.
         if (parts.every((each) => !each.has(key))) continue;
         const child = path.below(shape, key);
         outcome = this.merge(child, within(child));
@@ -407,15 +420,18 @@ export class Walk {
     }
     const { value, entry } = (moved[0] as Side).at;
     const movers = withoutSuperseded(sides).map(({ at }) => at);
-    // If only one side has moved elements, reuse its entry. That has the earlier orders, from which a later conflict
-    // gets its ancestor.
+    // If only one side has reordered the list, the merged change record takes over that side's entry for the order.
+    // That entry keeps the list's earlier orders, which a later merge needs to find the common ancestor.
     const own = movers.length === 1 && !carriesAny(movers[0] as Cursor) ? movers[0]?.node?.entry : undefined;
     const { provenance } = entry;
     return plain(value, isRecorded ? leafOf({ ...(own ?? joinWholes(movers, false)), provenance }) : undefined);
   }
 }
 
-/** Replaces the sides that were merged with each other by the results of those merges, `merged`. */
+/**
+ * Replaces the sides that were merged with each other by the results of those merges, `merged`. Each result lists the
+ * sides that it replaces in its `group`.
+ */
 function withMerged(sides: readonly Side[], merged: readonly Side[]): readonly Side[] {
   if (merged.length === 0) return sides;
   return [...sides.filter((side) => !merged.some(({ group }) => group?.includes(side))), ...merged];
@@ -426,8 +442,9 @@ function carriedAt(sides: readonly Side[]): Carried[] {
 }
 
 /**
- * Whether a side carries a value of a conflict of the kind `unknown`, in which it was not known who had changed the
- * path. Storing such a value again makes it look like a real change, so the conflict must keep its kind.
+ * Whether a side carries a value of a conflict of the kind `unknown`, in which the versions differed and it was not
+ * known which had changed the path. A write that stores such a value again looks as if it had really changed the path.
+ * Without this check, the next merge would turn `unknown` into an ordinary conflict, which a merge rule may decide.
  */
 function carriesUnknown(sides: readonly Side[]): boolean {
   return carriedAt(sides).some(({ kind }) => kind === "unknown");

@@ -16,27 +16,29 @@ import { eachDecodedChild } from "./stored-children.js";
 import { ORDER } from "./trail.js";
 
 /**
- * The format number, which is the last byte of an annex. An annex is stored after the receipts of increments, and a
- * receipt ends with an ASCII digit. So the last byte shows whether an annex is present.
+ * The number of the annex's format, which is also its last byte. An annex is stored directly after the receipts of a
+ * record's increments, and a receipt always ends with an ASCII digit. So the last byte of the two together shows
+ * whether there is an annex.
  */
 const FORMAT = 1;
 /**
- * An annex begins with two zero bytes. It is stored directly after the receipts of increments, and code that scans
- * those reads the zeros as a receipt of size 0, and stops.
+ * An annex begins with two zero bytes, so that older releases ignore it. It is stored directly after the receipts of a
+ * record's increments, each of which begins with its size. Code that scans the receipts reads the zeros as the size 0,
+ * and stops.
  */
 const HEAD_BYTES = 2;
 /** The last bytes of an annex: its checksum (4), its size (4) and its format (1). */
 const TAIL_BYTES = 9;
 
 /**
- * A generous estimate of the bytes for one run of items in a provenance, to size the buffer in advance. Growing the
- * buffer costs more than writing ten runs.
+ * A generous estimate of the encoded size of one `Run` (consecutive items that one write has inserted) in a provenance.
+ * It is used to allocate the annex's buffer in advance, because growing the buffer costs more than writing ten runs.
  */
 const RUN_BYTES = 20;
 
 /**
- * The fields of a run that hold marks. Bit `i` in the run's flags says that field `i` is stored, because it is not
- * empty.
+ * The fields of a provenance's `Run` (consecutive items with the same history) that hold lists of dots. An encoded run
+ * begins with flags. Bit `i` is set if field `i` of this list is stored, and an empty field is not stored.
  */
 const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
@@ -44,14 +46,16 @@ const COUNT = 32;
 const NAME = 64;
 
 /**
- * Revision 2 of the provenance format stores its additional fields as a second provenance, whose path is this one
- * token. No record has a node at that path, so release 0.4 skips the second provenance.
+ * An annex stores each provenance with the path of its list or text. The fields that release 0.5 has added (revision 2
+ * of the format) follow as a second provenance, whose path is only this name. No record has a node at that path, so
+ * release 0.4 skips it.
  */
 const REVISION_2 = "+2";
 
 /**
- * The moves of a list with ids are stored under the path of the list's order, with this token appended. No record has a
- * node there, so earlier releases skip the moves, and drop them when they write.
+ * An annex also stores which write last moved each element of a list with ids. It uses the form of a provenance, whose
+ * path is that of the list's order, followed by this name. No record has a node at that path, so earlier releases skip
+ * the moves, and drop them when they write.
  */
 const MOVES = "+m";
 
@@ -65,9 +69,10 @@ export interface WriterSpan {
 }
 
 /**
- * Encodes a record's annex, which has the names of its writers and the provenance of its lists and texts. The result is
- * empty if there is nothing to store. What does not fit into `room` bytes is left out, the longest provenances first.
- * That can cause a needless conflict, but never a wrong merge.
+ * Encodes a change record's annex, which has the names of its writers and the provenance of its lists and texts. The
+ * result is empty if there is nothing to store. What does not fit into `room` bytes is left out, the longest
+ * provenances first. A list without its provenance cannot be merged item by item, which can cause a needless conflict,
+ * but never a wrong merge.
  */
 export function encodeAnnex(
   root: ChangeNode,
@@ -76,8 +81,9 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  // A record with a reordered list gets an annex even if that is empty, because its presence shows that release 0.4 or
-  // a later one has recorded the move (`moversFirst` in read/orders.ts).
+  // A record that has a reordered list gets an annex even if there is nothing to put into it. A merge takes the annex
+  // as proof that release 0.4 or a later one has written the record, and only then prefers that version's order
+  // (`moversFirst` in read/orders.ts).
   if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
   const writer = new Writer(
     text,
@@ -139,9 +145,9 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
     const read = readProvenance(reader, decoder);
     if (node?.entry === undefined) continue;
     const provenance = isAddition ? node.entry.provenance && withAdditions(node.entry.provenance, read) : read;
-    // An item is identified by the exact dot of the write that inserted it. If the version's clock was pruned and has
-    // lost one of these dots, the decoder returns only an upper bound for it. Then the provenance is dropped, and the
-    // next write starts a new one.
+    // A provenance identifies each item by the exact dot of the write that inserted it. If the version's vector clock
+    // was pruned and has lost one of these dots, the decoder substitutes a later dot, and counts that in `forgotten`.
+    // The identities are then wrong, so the provenance is dropped, and the next write starts a new one.
     node.entry = { ...node.entry, provenance: forgotten === decoder.forgotten ? provenance : undefined };
   }
 }
@@ -164,8 +170,9 @@ interface Found {
 }
 
 /**
- * Collects the provenances in a record, each with its path. It can skip the children that are not decoded yet, because
- * {@link attachProvenances} has decoded every node that has a provenance.
+ * Collects the provenances in a change record, each with its path. A large record is decoded lazily, and its undecoded
+ * nodes are skipped here. None of them has a provenance, because {@link attachProvenances} has decoded every node that
+ * has one.
  */
 function provenancesIn(node: ChangeNode, tokens: string[], found: Found[] = []): Found[] {
   const { entry, children } = node;
@@ -206,9 +213,10 @@ function readSpans(reader: Reader): WriterSpan[] {
 }
 
 /**
- * Packs the fields that only revision 2 of the provenance format has into a separate provenance of revision 1, so that
- * the same encoder can write them. `since` holds `reordered`. In each run, `born` holds `firstBorn`, and `index` is the
- * position of the original run.
+ * Release 0.5 has added fields to a provenance (revision 2 of its format). This packs them into a second, made-up
+ * provenance of revision 1, so that the same encoder can write them. Its `since` holds the original's `reordered`. It
+ * has one run for each original run with a `firstBorn`: `born` holds that value, and `index` says which original run it
+ * belongs to.
  */
 function additionsOf({ reordered, runs: all }: Provenance): Provenance {
   const runs = all.flatMap(({ firstBorn, changed }, at) =>

@@ -12,13 +12,13 @@ import { NO_RECEIPTS } from "./receipts.js";
 import type { Assignment, Tally, Total } from "./record.js";
 
 /**
- * No real actor has a chain number this high. So adding it to a dot's chain number marks a stored total as an
- * assignment of the counter.
+ * A put that has overwritten a counter is encoded like one more running total of that counter. To tell it from a real
+ * total, this number is added to the `chain` of the put's actor. No real actor has a `chain` this high.
  */
 const UNUSED_CHAINS = 1 << 20;
 /**
- * The most puts that a counter's assignment names. It names several only if they all set the counter to the same
- * number, so a few are enough.
+ * The most dots that a counter's tally keeps of puts that have overwritten the counter. It names several only if
+ * concurrent puts have all set the counter to the same number, so a few are enough.
  */
 const MARKS_MAX = 16;
 
@@ -44,9 +44,9 @@ export function joinAssignments(a: Assignment | undefined, b: Assignment | undef
 }
 
 /**
- * The totals to encode for a counter. A put that has overwritten the counter (`assigned`) is encoded as one more total,
- * with the sum 0 and a chain number that no real actor has. That way release 0.2 can read the record, and keeps that
- * information when it writes.
+ * The running totals to encode for a counter. Release 0.2 has no field for a put that has overwritten the counter
+ * (`assigned`). So that put is encoded as one more total, with the sum 0 and an actor that cannot be real. That way
+ * release 0.2 can read the record, and passes the put on when it writes.
  */
 export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
   if (assigned === undefined || assigned.marks === OWN) return totals;
@@ -62,8 +62,11 @@ export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
 }
 
 /**
- * The inverse of {@link storedTotals}: it separates a counter's real totals from those that stand for a put which has
- * overwritten it. A put that the version's pruned clock has lost is left out, because no later clock would cover it.
+ * Builds a counter's tally from its decoded running totals. Some of those are not real totals, but stand for a put that
+ * has overwritten the counter (see {@link storedTotals}), and become `assigned`.
+ *
+ * Such a put is left out if the version's vector clock was pruned and has lost its dot. No later clock would cover that
+ * dot, so the put would seem concurrent with every later write.
  */
 export function tallyOfStored(base: Marks, stored: readonly Total[], clock: VersionVector): Tally {
   const totals: Total[] = [];

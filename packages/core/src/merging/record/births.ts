@@ -11,8 +11,8 @@ import { NO_MARKS, OWN, sameMarks, type Marks } from "./marks.js";
 import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type PathEntry, type Kept } from "./record.js";
 
 /**
- * Stands for "the write in `since` created this path". It is stored as an earlier value whose JSON is empty, which
- * release 0.2 reads as a value that is not known.
+ * An entry keeps the write that created its path as a special earlier value, whose `since` is that write and whose
+ * content is this marker. The marker is empty JSON, which release 0.2 reads as an earlier value that is not known.
  */
 const BIRTH: Kept = { kind: "plain", json: "" };
 /**
@@ -26,8 +26,9 @@ export function isBirth(kept: Kept): boolean {
 }
 
 /**
- * The write that created the entry's path; undefined if that is not known. Creating a path again after its removal does
- * not count, because a concurrent version may have removed the path's earlier value.
+ * The write that created the entry's path; undefined if that is not known. A merge concludes that a version which has
+ * not seen this write cannot have removed the path. So the result is also undefined if the path was removed and created
+ * again: another version may have seen only the first value, and removed that.
  */
 export function birthOf({ marks, removals, isAbsent, earlier }: PathEntry): Marks | undefined {
   const last = earlier.at(-1);
@@ -38,9 +39,9 @@ export function birthOf({ marks, removals, isAbsent, earlier }: PathEntry): Mark
 }
 
 /**
- * If the entry is for a value that a client's schema has derived (a default or a migrated field), and that the write
- * has stored without changing it: the writes from whose data it was derived (write/derived.ts). Undefined for any other
- * entry.
+ * Recognizes the entry of a value that no user has entered: a client's schema has computed it, as a default or a
+ * migrated field, and the write has stored it unchanged (write/derived.ts). Returns the writes from whose data the
+ * value was computed, or undefined for any other entry.
  */
 export function derivedSince(entry: PathEntry): Marks | undefined {
   const { isExact, marks, tally } = entry;
@@ -65,12 +66,13 @@ export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): 
 }
 
 /**
- * Returns a function that preserves a path's birth (the write that created it) when a write changes the path. The
- * function copies the birth from the `old` node of a child of `parent` to its new `node`.
+ * Returns a function that preserves a path's birth (the write that created it) when a write changes the path. For a
+ * child of `parent`, the function copies the birth from its `old` record node to its new `node`.
  *
- * The birth is stored as an earlier value, and an entry has room for only two. If both are taken, the birth replaces
- * the older one only if `parent` has lost many children. The record of such a parent will forget removals, and a merge
- * then needs the births.
+ * The birth is stored as one of the entry's earlier values, of which there can be only two. If both are taken, the
+ * birth replaces the older one only if many children of `parent` have been removed. The record will then run out of
+ * space to list all removals. A merge needs the births to tell whether a version that lacks a child has removed it, or
+ * has never seen it.
  */
 export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, old?: ChangeNode) => ChangeNode {
   let isCollection: boolean | undefined;

@@ -23,7 +23,8 @@ import {
 } from "./record.js";
 
 /**
- * What a record says about a conflicting value (a candidate) that a write has stored again, to keep its conflict open.
+ * What a change record says about a conflicting value (a candidate) that a write has stored again, to keep its conflict
+ * open.
  */
 export interface Carried {
   /** The writes that have set the candidate, or have edited it since. */
@@ -32,7 +33,10 @@ export interface Carried {
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
-  /** The value that the path had before the conflict. Its kind is `open` if that value is not known. */
+  /**
+   * The value that the path had before the conflict, as the record stores it. `{ kind: "open" }` means that it is not
+   * known.
+   */
   readonly ancestor: Kept;
 }
 
@@ -47,9 +51,12 @@ export const CANDIDATE_MARKS_MAX = 8;
 const OPEN: Kept = { kind: "open" };
 
 /**
- * Creates the entry for a conflicting value that a write stores again, to keep the conflict open. The entry has two
- * earlier values: `open`, and the conflict's ancestor. The entry of a resolution has only the first. Release 0.2
- * ignores the second, so it sees several resolutions that differ, which is a conflict too.
+ * Creates the change record's entry for a conflicting value that a write stores again, to keep the conflict open. Such
+ * an entry is recognized by its two earlier values: the marker `open`, which says that the path was in conflict, and
+ * the value from before the conflict. The entry of a write that resolves a conflict has only the marker.
+ *
+ * Release 0.2 ignores the second earlier value. It so takes the versions for resolutions that differ, and still reports
+ * a conflict.
  */
 export function carriedEntry(
   { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
@@ -68,13 +75,13 @@ export function carriedEntry(
 }
 
 /**
- * A write that leaves some conflicts open stores several versions. If it resolves another conflict, only its last
- * version has that resolution. This creates the entry for the same path in its other versions, which hold the newest
- * conflicting value, and which the resolving version must supersede.
+ * A write that leaves one conflict open stores several versions, one for each conflicting value. If it also resolves a
+ * second conflict, only its last version has that resolution. The other versions still hold a conflicting value at the
+ * second conflict's path. This creates their entry for that path, which must let the resolution win in a merge.
  *
- * Normally that is `joined`, which has the marks of all conflicting values. If those are too many, the entry gets only
- * the marks of the value that it holds. A long list would later be shortened to the version's own dot, which the
- * resolving version has not seen, and the conflict would return.
+ * Normally the entry is `joined`, whose marks are those of all conflicting values. If those are too many, it gets only
+ * the marks of the value that these versions hold. A list of marks that is too long would be replaced by the version's
+ * own dot. The resolving version has not seen that dot, so the conflict would return.
  */
 export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): PathEntry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);
@@ -102,7 +109,10 @@ export function isDecision(entry: PathEntry | undefined): boolean {
   return entry?.isExact === true && entry.earlier.length === 1 && entry.earlier[0]?.kept.kind === "open";
 }
 
-/** Whether a candidate is carried at this path or below it. */
+/**
+ * Whether the change record shows, at this path or below it, a conflicting value that a write has stored again to keep
+ * its conflict open.
+ */
 export function carriesAny({ node }: Pick<At, "node">): boolean {
   let isFound = false;
   eachEntry(node, (entry) => (isFound ||= carriedBy(entry) !== undefined));

@@ -33,11 +33,11 @@ const copies = /* @__PURE__ */ new CopyPool();
 
 export interface Encoding {
   /**
-   * The base from which the entries' timestamps are encoded as distances. No entry is later, except those of the write
-   * itself.
+   * The timestamp of the record's newest entry, or a later one. Each entry's timestamp is encoded as its distance from
+   * this one. The entries of the write that is being recorded do not count, because that write has no timestamp yet.
    */
   readonly newest: number;
-  /** The length of the value that is written. */
+  /** The size in bytes of the value that the change record belongs to. */
   readonly valueBytes: number;
   readonly text: TextCodec;
 }
@@ -123,9 +123,11 @@ export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], n
 }
 
 /**
- * Decodes a version's change record, and fills in the version's dot and timestamp where the record has placeholders for
- * them. Returns undefined if the version has no record, or a damaged one. A write that will change few entries passes
- * the class `Skimmer`, so that the other entries are not decoded.
+ * Decodes a version's change record. A record is encoded before its write has a dot and a timestamp, so it has
+ * placeholders for them, which this fills in. Returns undefined if the version has no record, or a damaged one.
+ *
+ * A write that will change few entries passes the class `Skimmer`, a lazy decoder, so that the other entries are not
+ * decoded.
  */
 export function decodeRecord(
   version: MergeVersion,
@@ -143,8 +145,8 @@ export function decodeRecord(
   try {
     const reader = new Reader(text, changes, 1, end);
     const receipts = receiptsIn(version.changes);
-    // Skimming does not pay for a record above its usual size limit: each write must decode and measure all its entries
-    // anyway (fitting.ts).
+    // Lazy decoding (skimming) saves nothing for a record that is above its usual size limit. Each write must then
+    // decode and measure all its entries anyway, to decide which to keep (fitting.ts).
     const isWorthSkimming = changes[0] === FORMAT && end >= SKIMMED_BYTES_MIN && end < recordBytesMax(value.length);
     let root: ChangeNode;
     if (Skimming !== undefined && isWorthSkimming) root = new Skimming(reader, version, receipts).root();

@@ -15,8 +15,8 @@ import { copyOf, type ChangeNode, type PathEntry } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 
 /**
- * In the compact format, a node with this flag and without `ENTRY` reuses an entry that was written earlier. That
- * entry's number follows.
+ * A flag in the compact format of a change record, which writes equal entries only once. A node that has this flag, and
+ * not the flag `ENTRY`, reuses an entry that was written earlier. That entry's number follows.
  */
 const REPEATS = 2;
 const DIGEST_TOKEN = /^#[\w-]{10}[AEIMQUYcgkosw048]$/;
@@ -74,8 +74,9 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
     const { tally } = entry;
     scratch.reset();
     encoder.entry(entry, false);
-    // Receipts are stored outside the tree, and are handed out in the order in which entries are decoded. So an entry
-    // with receipts must never be shared.
+    // The compact format lets several nodes share one encoded entry, but that must not happen to a counter's entry with
+    // receipts. Receipts are stored in front of the record's tree, and each entry takes the next ones when it is
+    // decoded. A shared entry is decoded only once.
     const isAlone = tally?.receipt !== undefined || tally?.totals.some(({ receipts }) => receipts.length > 0) === true;
     const key = isAlone ? `#${entries.size}` : encodeBase64url(scratch.view());
     return entries.get(key) ?? entries.set(key, entries.size + 1).size;

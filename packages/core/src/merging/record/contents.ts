@@ -44,8 +44,9 @@ export function recordOf(version: MergeVersion, text: TextCodec, skimmer?: typeo
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];
-  // For some old versions it is not known whether the write overwrote its counters or added to them (release-0.2.ts).
-  // Such a version does not count as a creation, so a merge reports a conflict instead of guessing a sum.
+  // For a version from the time of the upgrade from release 0.2, it is not known whether its write set its counters or
+  // added to 0 (release-0.2.ts). Such a version is not treated as the creation of the value, so a merge reports a
+  // conflict instead of guessing a sum.
   const isCreation = isFirst(version) && version.release02 !== "possibly";
   const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
   if (isBlindPut(version)) root.entry = { ...(root.entry as PathEntry), tally: assignedTally(own, stamp) };
@@ -58,8 +59,8 @@ export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
 }
 
 /**
- * Whether an import or an undo has copied this version (copies/copies.ts) from one whose writer had seen no other write
- * of the key (see {@link isFirst}).
+ * Whether this version was written by an import or an undo (copies/copies.ts), as a copy of a version that had created
+ * its key. That is, the original's writer had seen no other write of the key (see {@link isFirst}).
  */
 export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
   const { entry, children } = recordOf(version, text);

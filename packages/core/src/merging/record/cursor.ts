@@ -24,8 +24,9 @@ export interface Above {
   /** The writes that may have removed this path or one below it, collected from all entries above. */
   readonly removals: Marks;
   /**
-   * Set if the parent's entry tracks the removals of its direct children separately (`isShallow`). Then these marks
-   * cover a removal of the path itself, and `removals` only covers those further down.
+   * The writes that may have removed this very path from its parent. It is set only if the parent's entry lists the
+   * removals of its direct children separately from deeper ones (`PathEntry.isShallow`). `removals` then has only the
+   * writes that may have removed something below this path.
    */
   readonly gone?: Marks;
 }
@@ -87,7 +88,10 @@ export class Cursor {
     return stamp;
   }
 
-  /** What this path's members or elements inherit from its entry and from the entries above. */
+  /**
+   * What the members or elements of this path's value inherit from the change record, if they have no entries of their
+   * own: the nearest entry above them, and the writes that may have removed them.
+   */
   get forParts(): Above {
     const own = this.node?.entry;
     const { entry, removals, gone } = this.above;

@@ -38,7 +38,8 @@ export class Decoder {
   readonly newest: number;
   #past: Marks | undefined;
   /**
-   * How many lists of marks had a dot that the version's clock does not cover, and so were replaced by upper bounds.
+   * Counts the lists of marks that could not be decoded exactly, because the version's vector clock was pruned and no
+   * longer covers one of their dots. Each was replaced by later dots, as an upper bound.
    */
   forgotten = 0;
 
@@ -46,8 +47,8 @@ export class Decoder {
     protected readonly reader: Reader,
     private readonly version: MergeVersion,
     /**
-     * The record's encoded receipts that are not assigned yet. Each counter total takes its own from the start when it
-     * is decoded.
+     * The encoded receipts of the record's increments that no running total of a counter has taken yet. They are stored
+     * in the order of the totals, so each total takes its own from the front when it is decoded.
      */
     private receipts: Uint8Array,
     newest = reader.uvarint(),
@@ -101,9 +102,9 @@ export class Decoder {
     const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
-    // The version's clock was pruned and has lost one of these dots. No later clock would cover it, so the path would
-    // always look changed. Use an upper bound instead: later dots of the same nodes (old-starts.ts) if there are any,
-    // and otherwise the version's own dot.
+    // The version's vector clock was pruned, and has lost one of the dots in these marks. No later version's clock
+    // would cover that dot, so the path would always look changed. Use an upper bound instead: later dots of the same
+    // nodes (old-starts.ts) if there are any, and otherwise the version's own dot.
     this.forgotten++;
     return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.own;
   }

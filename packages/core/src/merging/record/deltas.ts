@@ -35,19 +35,22 @@ const BRIDGE_KEY = /* @__PURE__ */ Uint8Array.of(4);
 
 interface Delta {
   /**
-   * The x coordinate at which `keyShare`, the secret share of the encryption key, was taken. At 0 the share is the key
-   * itself, so one version alone can read the value.
+   * The key that encrypts this delta is secret-shared as a line whose height at 0 is the key. `keyShare` is the line's
+   * height at this `x`, so two versions with different `x` can recover the key together. If `x` is 0, one version alone
+   * can read the value.
    */
   readonly x: number;
   readonly keyShare: Uint8Array;
   /**
-   * Describes the earlier value as ranges copied from the value that replaced it, plus encrypted text for the rest. If
-   * there are ranges, the encrypted text begins with the key for `bridge`.
+   * The earlier value, as a diff against the value that replaced it: the ranges to copy from that value, and the
+   * remaining text, encrypted. If there are ranges, the encrypted bytes begin with a second key, which decrypts
+   * `bridge`.
    */
   readonly layer: Layer;
   /**
-   * Added when a second write replaces the value from which `layer` copies. It describes the text that `layer` had
-   * copied, in terms of the newest value, so that the earlier value stays recoverable.
+   * A second diff, which is added when the path is written once more. `layer` copies text from a value that the version
+   * then no longer has. This diff rebuilds that text from the newest value, so that the earlier value stays
+   * recoverable.
    */
   readonly bridge: Layer | undefined;
 }
@@ -75,14 +78,16 @@ export class DeltaSealer {
   readonly #old: Successor;
   #bridgeKey: Uint8Array | undefined;
   /**
-   * The results so far, by value. Equal lines of a text are encrypted with the same key stream, so they must get the
-   * same bytes: two different plaintexts under one stream would leak information.
+   * The values that this write has sealed so far, with their results. Equal lines of a text are encrypted with the same
+   * key stream, so they must get the very same diff. Encrypting two different diffs with one key stream would leak
+   * information about both.
    */
   readonly #sealed = new Map<Json, Sealed>();
 
   /**
-   * Returns a sealer if `old` is a list or a string, and otherwise undefined. Only those values are replaced as a whole
-   * by a small edit. Objects are recorded member by member.
+   * Returns a `DeltaSealer`, which stores `old` as an encrypted diff against `next`, if `old` is a list or a string.
+   * Otherwise it returns undefined. Only for lists and strings does a small edit make the change record keep the whole
+   * old value. Objects are recorded member by member.
    */
   static for(trail: Trail, old: Json | undefined, next: Json | undefined): DeltaSealer | undefined {
     return isJsonList(old) || typeof old === "string" ? new DeltaSealer(trail, old, next) : undefined;
@@ -94,18 +99,20 @@ export class DeltaSealer {
     next: Json | undefined,
   ) {
     this.#old = new Successor(old);
-    // The delta copies from the new value only if that has the same type. A value of another type may later be recorded
-    // part by part, and would then change without this delta being updated.
+    // The old value is stored as a diff against the new one, but it copies from the new one only if both have the same
+    // type. If the new value is an object, say, later writes change it member by member. They would not update this
+    // diff, which would then copy the wrong text.
     this.#next = new Successor(typeof old === typeof next && isJsonList(old) === isJsonList(next) ? next : undefined);
   }
 
   /**
-   * Stores `value`, which is the old value or one of its lines, as a digest and an encrypted delta. Returns undefined
-   * if `value` is too short for a delta. That choice must depend on the value alone, because two writers can recover it
-   * only if both made the same choice.
+   * Seals `value`, which is the old value or one of its lines, as a digest and an encrypted diff against the new value
+   * (a delta). Returns undefined if `value` is too short for that to pay, and the caller then seals it as a whole. This
+   * decision must depend on `value` alone, because two writers can recover it only if both have sealed it in the same
+   * way.
    *
-   * `point` returns the x coordinate for the secret share, or 0 to keep the value readable. If more than `charsMax`
-   * characters of the value are missing from the new one, only the digest is kept.
+   * `point` returns the x coordinate for the secret share of the encryption key, or 0 to keep the value readable. If
+   * more than `charsMax` characters of the value are missing from the new one, only the digest is kept.
    */
   seal(value: Json, since: Marks, point: () => number, charsMax: number): Sealed | undefined {
     const canonical = canonicalJson(value);
@@ -132,10 +139,12 @@ export class DeltaSealer {
   }
 
   /**
-   * Keeps an older delta usable after this write. `earlier` is the value before `old`, and its delta copies ranges from
-   * `old`, which is now being replaced. So the delta gets a *bridge*: a second delta that rebuilds just those ranges
-   * from the new value. It covers no more of `old`, so it does not reveal text that the previous write inserted and
-   * this write removes.
+   * Keeps the path's second earlier value recoverable after this write. `earlier` is the value before `old`, and is
+   * stored as an encrypted diff (a delta) that copies ranges from `old`. This write replaces `old`, so it adds a
+   * *bridge*: a second diff that rebuilds just those ranges from the new value.
+   *
+   * The bridge has nothing else of `old`. So it does not reveal text that the previous write inserted and this write
+   * removes.
    */
   bridged(earlier: Earlier): Earlier {
     const { hashing } = this.trail;
@@ -155,16 +164,18 @@ export class DeltaSealer {
 }
 
 /**
- * Recovers an earlier value from the encrypted deltas that different versions keep of it. All `shares` must have that
- * value's digest. Returns undefined if they are not enough to recover it.
+ * Recovers a path's earlier value from the encrypted diffs (deltas) that different versions keep of it. Each delta has
+ * one secret share of the encryption key. All `shares` must have that value's digest. Returns undefined if they are not
+ * enough to recover it.
  */
 export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hashing): Json | undefined {
   const deltas = shares.flatMap(({ sealed, successor }) => {
     const delta = decoded(sealed, hashing);
     return delta === undefined ? [] : { ...delta, successor, digest: sealed.digest };
   });
-  // An earlier release stores a share of the whole value, which does not help to find the delta's key. But a delta that
-  // copies all of the old value from the new one has nothing to decrypt, so it is tried with a dummy key.
+  // A delta normally needs the key share from a second delta. An earlier release stores no delta, but a share of the
+  // whole value, which is of no use for that. A delta that copies all of the old value from the new one has nothing to
+  // decrypt, though. So in that case the deltas are tried with a dummy key.
   const hasWhole = shares.some(({ sealed }) => sealed.share !== undefined && !isDelta(sealed));
   const key = keyFrom(deltas) ?? (hasWhole ? new Uint8Array(KEY_BYTES) : undefined);
   if (key === undefined) return undefined;
@@ -176,8 +187,10 @@ export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hash
 }
 
 /**
- * Recomputes the digest and the key share of a delta for a new salt. An import or an undo needs this, because it
- * renames the dots in the salt. `value` is the sealed value in the clear. Returns undefined if `sealed` has no delta.
+ * Seals an earlier value that is stored as an encrypted diff (a delta) again with a new salt: it recomputes the digest,
+ * and the secret share of the encryption key. The salt contains the dots of the writes that set the value, and an
+ * import or an undo renames those. `value` is the sealed value in the clear. Returns undefined if `sealed` has no
+ * delta.
  */
 export function withSalt(sealed: Sealed, value: Json, salt: string, trail: Trail): Sealed | undefined {
   const { hashing } = trail;
@@ -202,16 +215,17 @@ function jsonOf(delta: Delta, key: Uint8Array, successor: Successor, hashing: Ha
 }
 
 /**
- * Derives an encryption key from a value's JSON and its path. Unlike a digest, the key is not salted with dots: a
- * writer does not know its own dot yet, and an import or an undo renames the dots of other writes.
+ * Derives the key for encrypting an earlier value, by hashing a value's JSON and its path. The digest of a sealed value
+ * also hashes the dots of the writes that set it, but the key cannot. A writer does not know its own dot yet, and an
+ * import or an undo renames the dots of other writes.
  */
 function keyOf(purpose: Uint8Array, json: string, trail: Trail): Uint8Array {
   return trail.hashing.keyedHash(purpose, bytesOf(trail.salt([]) + json, trail.hashing)).slice(0, KEY_BYTES);
 }
 
 /**
- * A secret share of the key: the point at `x` on a line whose height at 0 is the key. Two shares with different `x`
- * determine the line, and so the key (see sealing.ts).
+ * A secret share of the key that encrypts an earlier value. The key is the height at 0 of a line, and the share is that
+ * line's height at `x`. Two shares with different `x` determine the line, and so the key (see sealing.ts).
  */
 function shareOf(key: Uint8Array, x: number, salt: string, hashing: Hashing): Uint8Array {
   const slopes = hashing.keyedHash(key, bytesOf(salt, hashing));
@@ -234,16 +248,18 @@ function byWords(wordAt: (at: number) => number): Uint8Array {
 }
 
 /**
- * The nonce for encrypting a delta. The same key also hashes a salt to get the slopes for its secret share. That salt
- * is UTF-8, which never has the byte 0xff, so the two uses cannot hash the same input.
+ * The nonce for encrypting an earlier value's diff. The key stream is a keyed hash of this nonce. The same key also
+ * hashes a salt in {@link shareOf}, and the two hashes must be unrelated. The nonce begins with 0xff, which the salt's
+ * UTF-8 never has, so they cannot have the same input.
  */
 function nonceOf(x: number): Uint8Array {
   return Uint8Array.of(0xff, x >>> 24, x >>> 16, x >>> 8, x);
 }
 
 /**
- * The nonce for encrypting a delta's bridge. All lines of a text use the same key for their bridges, so the nonce is
- * taken from each line's own encrypted bytes, which differ.
+ * The nonce for encrypting `Delta.bridge`, the second diff that an earlier value gets when its path is written again.
+ * The bridges of all lines of a text use the same key, so each needs its own nonce. It is taken from the line's first
+ * encrypted diff, which differs between lines.
  */
 function bridgeNonceOf({ layer }: Delta): Uint8Array {
   return layer.secret.subarray(0, KEY_BYTES);
@@ -261,8 +277,9 @@ function crypted(bytes: Uint8Array, key: Uint8Array, nonce: Uint8Array, { keyedH
 }
 
 /**
- * Whether the `share` field holds a delta, which begins with four zero bytes. A share of the whole value begins with
- * its x coordinate, which is never 0.
+ * Whether a sealed value is stored as an encrypted diff (a delta), and not as a secret share of the whole value. Both
+ * go into the field `share`. A delta begins with four zero bytes, and a share begins with its x coordinate, which is
+ * never 0.
  */
 function isDelta({ share }: Sealed): boolean {
   return share !== undefined && u32At(share, 0) === 0;

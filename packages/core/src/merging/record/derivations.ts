@@ -1,9 +1,11 @@
 /**
- * Creates and recognizes the entries for *derived* values: defaults and migrated fields that a client's schema has
- * computed, and that the write has stored without changing them (write/derived.ts).
+ * Creates and recognizes the change record's entries for *derived* values: defaults and migrated fields that a client's
+ * schema has computed, and that the write has stored without changing them (write/derived.ts). A merge lets any real
+ * change win over such a value.
  *
- * Such an entry is inexact, and its `marks` and `removals` both name the storing write. It has a tally without totals,
- * whose `base` names the writes from whose data the value was derived.
+ * The format has no flag for this, so the entry is recognized by a combination of fields. `isExact` is false, and
+ * `marks` and `removals` both name the storing write. The entry also has a tally, as a counter does, but without
+ * totals. The tally's `base` names the writes from whose data the value was derived.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Cursor } from "./cursor.js";
@@ -11,9 +13,10 @@ import { coversAll, OWN, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import { boundOf, eachEntry, type PathEntry } from "./record.js";
 
 /**
- * The entry for a value that a client's schema has derived (a default or a migrated field), and that this write stores
- * unchanged. `since` names the writes from whose data it was derived. If the derivation itself must count as a change,
- * `since` is this write.
+ * The change record's entry for a default or a migrated field that a client's schema has computed, and that this write
+ * stores unchanged. `since` names the writes from whose data it was computed. A merge does not count the value as a
+ * change against a version that has seen those. To have it count as one anyway, the caller passes this write itself as
+ * `since`.
  */
 export function derivationEntry(since: Marks): PathEntry {
   return { ...boundOf(OWN, OWN, OWN_STAMP), tally: { base: since, totals: [] } };
@@ -34,8 +37,8 @@ export function withDerivedRemoval(entry: PathEntry, since: Marks): PathEntry {
 }
 
 /**
- * Whether the only news that a path has for a writer with this clock are values that a schema has derived (defaults and
- * migrations). That is, the path has a value with at least one such derivation, and the clock covers all its other
+ * Whether the only changes at this path that `clock` has not seen are defaults or migrated fields, which a client's
+ * schema has computed. The path must have a value with at least one such field, and `clock` must cover all its other
  * changes.
  */
 export function isOnlyDerived(at: Cursor, clock: VersionVector): boolean {

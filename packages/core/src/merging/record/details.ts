@@ -1,6 +1,7 @@
 /**
- * Chooses which details a full record keeps: earlier values, and the entries of removed paths. If there is space for
- * only two of these three, which have the same size, the oldest is dropped:
+ * Chooses which optional details a change record keeps when it has reached its size limit. The details are the earlier
+ * values of paths, and the entries of removed paths. If there is space for only two of these three earlier values,
+ * which have the same size, the oldest is dropped:
  *
  *     /a   changed by this write   keeps its earlier value
  *     /b   changed yesterday       keeps its earlier value
@@ -29,9 +30,10 @@ const ENTRY_BYTES = 10;
 const SEALED_BYTES = 10;
 
 /**
- * Chooses the optional details (earlier values, and the entries of removed paths) that fit into about `room` bytes, the
- * newest first, and sets them in `all`. The last `spare` bytes are reserved for details of the write that is being
- * recorded. Returns the estimated bytes used.
+ * For a change record that is too large: chooses which earlier values, and which entries of removed paths, to keep
+ * within about `room` bytes, the newest first. `all` has the record's nodes, and the choice is stored in their `entry`
+ * and `isDropped`. The last `spare` bytes may be used only for the entries of the write that is being recorded. Returns
+ * the estimated bytes used.
  */
 export function keepDetails(all: readonly Detailed[], room: number, spare: number): number {
   const choices = [];
@@ -63,8 +65,9 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   };
   add(own, room, withLastValue);
   add(own, room);
-  // For older entries, keep the most recent earlier value first: it is cheap, and shows whether a concurrent writer
-  // without a record has changed the path. The other details only serve to show the ancestor of a conflict.
+  // The entries of earlier writes first get only a short form of their most recent earlier value. That is cheap, and
+  // lets a merge see whether a concurrent writer without a change record has changed the path. The remaining details
+  // only let a conflict show its common ancestor.
   add(old, used + (room - spare - used) / 4, withLastValue);
   add(present, used + (room - spare - used) / 2, withLastValue);
   add(present, room - spare);

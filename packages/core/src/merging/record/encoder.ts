@@ -33,8 +33,9 @@ export interface Measures {
 }
 
 /**
- * The encoded receipt (deduplication record) for the increment of the write that is being recorded. Its event number
- * and its amount are stored as zeros, and the decoder fills them in from the version's dot and the tally.
+ * The encoded receipt (deduplication record) for the increment of the write that is being recorded. A receipt includes
+ * the counter of its write's dot, and the amount that was added. The write has no dot yet, so both are stored as zeros.
+ * The decoder fills them in from the version's dot and the tally.
  */
 export function ownReceiptOf({ receipt }: Tally): Uint8Array {
   return receipt === undefined ? NO_RECEIPTS : withReceipt(NO_RECEIPTS, receipt, 0, 0);

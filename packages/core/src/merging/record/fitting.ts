@@ -24,8 +24,9 @@ import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from ".
 import { eachDecodedEntry } from "./stored-children.js";
 
 /**
- * A record stores its timestamps as distances from `newest`. For a value of at least `valueBytes`, `newest` is rounded
- * up to a multiple of `stamps`. It then stays the same for hours, so successive records differ in only a few bytes.
+ * A change record stores each timestamp as its distance from a base, `newest`. If that base moved with each write, all
+ * the distances would change too. So for a value of at least `valueBytes`, the base is rounded up to a multiple of
+ * `stamps`. It then stays the same for hours, and the records of successive versions differ in only a few bytes.
  */
 const STEADY = { valueBytes: 16 * 1024, stamps: 2 ** 34 };
 
@@ -51,8 +52,9 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
   const measures: Measures = { sizes: [], marksMax: 0 };
   let bytes = encodeRecord(root, fitting, false, measures);
-  // `shortenMarks` visits every node, so it also decodes the children that the encoder had only copied. The second
-  // encoding then measures their sizes, which `limitOf` needs.
+  // Encode the record again in two cases: if a list of marks is too long, or if the record is too large and the encoder
+  // has copied some nodes from the old record without decoding them. `limitOf` needs the size of every node, which the
+  // encoder measures only for decoded ones. `shortenMarks` visits all nodes, and so decodes them.
   if (measures.marksMax > MARKS_MAX || (measures.hasCopies === true && bytes.length > recordBytesMax(valueBytes))) {
     shortenMarks(root, fitting.read);
     measures.sizes = [];
@@ -78,7 +80,7 @@ interface Part extends Detailed {
   readonly below: Part[];
   /** The stamp of the last change at or below this node. */
   stamp: number;
-  /** Whether this write has changed this path or one below it. */
+  /** Whether the write that is being recorded has changed this path or one below it. */
   isOwn: boolean;
   /** Whether this write carries a candidate at this path or below it. */
   isCarried: boolean;
@@ -137,8 +139,9 @@ class Trimmer {
     const isCandidate = carriedBy(full) !== undefined;
     const isRemoved = node !== this.root && full?.isAbsent === true && !isCandidate && node.children === undefined;
     const isOwn = full?.marks === OWN;
-    // The entry for an element of a set need not say which write created it. That only serves to rule out a concurrent
-    // removal, and in a set the addition wins anyway.
+    // Even a trimmed entry normally says which write created its path, so that a merge can tell that a version which
+    // never saw the path has not removed it. An element of a set does not need that, because an addition wins over a
+    // concurrent removal anyway.
     const entry =
       full === undefined || isCandidate ? full : isInSet ? withEarlier(full, NO_EARLIER) : withoutValues(full);
     const part: Part = {
@@ -163,8 +166,8 @@ class Trimmer {
       part.isCarried ||= below.isCarried;
       part.isCounted ||= below.isCounted;
     });
-    // If only one child was removed, keep its entry. Dropping it would add its dots to the parent's entry, which takes
-    // as much space.
+    // When a record is trimmed, the entries of removed members are normally dropped, and their dots are added to the
+    // parent's entry. If only one member was removed, that would save no space, so its entry is kept.
     const removed = part.below.filter((below) => below.isRemoved);
     if (removed.length === 1 && full?.isShallow !== true)
       Object.assign(removed[0] as Part, { isRemoved: false, isDropped: false });
@@ -172,13 +175,15 @@ class Trimmer {
   }
 
   /**
-   * Shrinks the record's outline (its entries without earlier values), which now takes `size` bytes, by dropping old
-   * entries or switching to the compact format. The goal is `room` bytes, or `roomMax` if the entries of this write
-   * need more. Returns the new size.
+   * Shrinks a change record that is too large even without its earlier values, and now takes `size` bytes. It drops the
+   * oldest entries, or switches to the compact format, which writes equal entries only once. The goal is `room` bytes,
+   * or `roomMax` if the entries of the write that is being recorded need more. Returns the new size.
    */
   #shrink(size: number, room: number, roomMax: number): number {
-    // Sort the parts into the order in which they are dropped. A child must be dropped before its parent. That holds
-    // because children come first in `#parts`, none ranks higher than its parent, and the sort is stable.
+    // Sort the record's nodes into the order in which they are dropped: the oldest first, but those that merges always
+    // need (`isCounted`) and those of this write (`isOwn`) last. A child must be dropped before its parent. That holds
+    // because a parent has the flags and the newest stamp of its children, children come first in `#parts`, and the
+    // sort is stable.
     const rank = ({ isOwn, isCounted }: Part): number => 2 * Number(isOwn) + Number(isCounted);
     const all = this.#parts
       .filter(({ isRemoved, isCarried }) => !isRemoved && !isCarried)
@@ -202,8 +207,8 @@ class Trimmer {
   }
 
   /**
-   * Drops entries from the start of `parts` until the record, which now takes `size` bytes, fits into `room`. Returns
-   * its new size. If dropping them all is not enough, it drops none and returns undefined.
+   * Drops the change record's entries in the order of `parts`, until the record, which now takes `size` bytes, fits
+   * into `room`. Returns its new size. If dropping them all is not enough, it drops none and returns undefined.
    */
   #dropOldest(parts: readonly Part[], size: number, room: number): number | undefined {
     if (size <= room) return size;
@@ -217,8 +222,8 @@ class Trimmer {
     for (let count = 0, left = size; ;) {
       count += Math.ceil(((parts.length - count) * (left - goal)) / (left - least));
       if ((left = sizeWithout(count)) > room) continue;
-      // These entries are dropped permanently. Clearing `outline` keeps `keepDetails` from bringing them back if there
-      // is space left.
+      // The entries that were just dropped must stay dropped. `keepDetails` later fills any remaining space with
+      // optional entries, but it skips those whose `outline` is undefined.
       for (const part of parts.slice(0, count)) for (const each of [part, ...part.below]) each.outline = undefined;
       return left;
     }

@@ -28,8 +28,9 @@ export interface Place {
 }
 
 /**
- * Builds the trimmed record for a tree of `Place`s: it leaves out the dropped nodes, and folds their entries into their
- * parents. `above` is the nearest entry above this place.
+ * Builds the smaller change record, once it is decided which nodes to drop (`Place.isDropped`). It leaves those nodes
+ * out, and adds their dots to their parents' entries, so that no change is hidden. `above` is the entry of the nearest
+ * enclosing path that has one.
  */
 export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): ChangeNode {
   const nearest = (own ?? above) as PathEntry;
@@ -48,9 +49,11 @@ export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): C
 }
 
 /**
- * Folds the entries of dropped children into their parent's entry, which becomes an upper bound of them all. The dots
- * of removed children go into `removals` and not into `marks`, so that the remaining children do not look changed
- * (I626). `own` is the parent's entry, if it has one, and `nearest` is the entry that applies to the parent.
+ * Folds the entries of children that are dropped from a change record into their parent's entry, which then covers all
+ * their changes. For a child that a write had removed, the dots go into the entry's `removals`, which only apply to
+ * missing paths. In `marks` they would make the remaining children look changed (I626).
+ *
+ * `own` is the parent's entry, if it has one. `nearest` is that entry, or else the one that the parent inherits.
  */
 function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, dropped: readonly PathEntry[]): PathEntry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
@@ -70,15 +73,17 @@ function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, drop
     isAbsent: false,
     stamp,
     earlier,
-    // Keep the tally only if it names a put that has set the counters below.
+    // The parent is an object or a list. Its tally matters only if it names a put that has overwritten the counters
+    // inside.
     tally: nearest.tally?.assigned && nearest.tally,
     isShallow,
   };
 }
 
 /**
- * The `marks` that an entry needs once `isShallow` is set. Its `removals` then apply only to its direct children, so
- * `marks` must also cover the removals further down.
+ * The `marks` that an entry needs when it gets the flag `isShallow`. Without that flag, the entry's `removals` name the
+ * writes that may have removed any path below it. With the flag, they only stand for removals of its direct children.
+ * So the old `removals` are added to `marks`, which then covers the deeper ones.
  */
 export function coveringDeep({ marks, removals, isShallow }: PathEntry): Marks {
   return isShallow === true ? marks : unionOf([marks, removals]);
@@ -91,8 +96,8 @@ export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): Path
 }
 
 /**
- * The entry without the old values that it keeps. It still says which write created the path. The entry of a carried
- * conflicting value loses only the conflict's ancestor.
+ * A change record's entry without the earlier values of its path. It still says which write created the path. The entry
+ * of a carried conflicting value keeps what identifies it as one, and loses only the value from before the conflict.
  */
 export function withoutValues(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;
@@ -103,7 +108,10 @@ export function withoutValues(entry: PathEntry): PathEntry {
   );
 }
 
-/** Drops all earlier values in place, including those that earlier writes have kept under another `changes` setting. */
+/**
+ * Drops the earlier values from all entries of a change record, in place. This is for a bucket whose setting `changes`
+ * says to keep no old values. It also drops those that earlier writes have stored while the setting allowed it.
+ */
 export function forgetValues(node: ChangeNode): void {
   const { entry } = node;
   if (entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open" && !isBirth(kept)) === true)
@@ -129,8 +137,9 @@ export function withLastValue(entry: PathEntry): PathEntry {
 }
 
 /**
- * Replaces long lists of marks in place by an upper bound: `read`, the dots of the versions that were read, or else the
- * write's own dot.
+ * Shortens the lists of marks that are too long, in all entries of a change record, in place. Such a list is replaced
+ * by later dots that cover it: those of the versions that the writer has read (`read`), or the write's own dot if those
+ * are too many as well.
  */
 export function shortenMarks(node: ChangeNode, read: Marks): void {
   const { entry } = node;

@@ -14,8 +14,9 @@ import { leafOf, type ChangeNode } from "./record.js";
 import type { Trail } from "./trail.js";
 
 /**
- * At most this many counters in a value get an entry although they were not changed. Entries for thousands of them
- * would be larger than the value.
+ * Before a change record is trimmed, unchanged counters get entries of their own, so that they do not seem changed
+ * afterwards. At most this many in one value do, because entries for thousands of counters would be larger than the
+ * value.
  */
 const COUNTERS_MAX = 64;
 
@@ -30,8 +31,8 @@ export function addIdleCounters(trail: Trail, root: Cursor): boolean {
     const { rules } = here;
     if (rules.rule === "sum" && isCountable(value)) {
       left--;
-      // Skip a counter that has a tally already, or that this very write has changed. A new tally would need the
-      // write's dot, which is not assigned yet.
+      // This counter needs no new entry if it has a tally already. It cannot get one if the write that is being
+      // recorded has set it: the tally would have to name that write's dot, which is not assigned yet.
       if (node?.entry?.tally !== undefined || at.entry.marks === OWN) return node;
       return leafOf({ ...(node?.entry ?? entryFrom(at.above)), tally: at.tally });
     }

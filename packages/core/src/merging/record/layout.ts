@@ -4,8 +4,8 @@ export const ENTRY = 1;
 export const EXACT = 2;
 export const REMOVED = 4;
 /**
- * A flag for an entry that has `removals`. They equal its marks, unless `OTHER_REMOVALS` is set too, in which case a
- * separate list follows.
+ * A flag for an encoded entry that has `removals`, the dots of the writes that may have removed paths below it. They
+ * equal the entry's marks, and so are not stored, unless `OTHER_REMOVALS` is set too.
  */
 export const REMOVALS = 8;
 /**
@@ -20,7 +20,8 @@ export const CHILDREN = 128;
 
 export const KINDS = ["absent", "open", "plain", "sealed", "lines", "copy"] as const;
 /**
- * An encoded list of marks begins with its length plus this number. The values 0 and 1 are reserved for the
- * placeholders `OWN` and `OWN_PAST`.
+ * An encoded list of marks begins with its length plus this number. The values 0 and 1 stand for dots that are not
+ * known yet when a record is encoded: the version's own dot (`OWN`), and the dots of all writes that it has seen
+ * (`OWN_PAST`).
  */
 export const PLACEHOLDERS = 2;

@@ -15,10 +15,12 @@ import { unionOf, type Marks } from "./marks.js";
 const LATER_MIN = 8;
 
 /**
- * Finds a substitute for a dot of this actor that the pruned clock has lost. The substitute is the first write after a
- * later restart of the same node. It is taken from the middle of the restarts that the clock has: old enough that
- * concurrent writers have seen it, and new enough that their clocks still have it. Undefined if there are too few later
- * restarts.
+ * A change record may name a write of this actor that the version's vector clock no longer covers, because the clock
+ * was pruned. This finds a dot to use instead: the first write after a later restart of the same node, since whoever
+ * has seen that is taken to have seen the old write too.
+ *
+ * The restart is the middle one of those that the clock has: old enough that concurrent writers have seen it, and new
+ * enough that their clocks still have it. Undefined if there are too few later restarts.
  */
 export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot | undefined {
   const later = clock.lifetimes.filter((each) => each.instance === instance && each.boot > boot && each.runs[1] !== 0);
@@ -27,8 +29,8 @@ export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot
 }
 
 /**
- * Replaces each dot that the pruned clock has lost by a later dot of the same node, as an upper bound. Returns
- * undefined if {@link standInFor} finds none for one of them.
+ * Replaces each dot in `marks` that `clock` no longer covers, because it was pruned, by a later dot of the same node.
+ * The result is an upper bound of the same changes. Undefined if {@link standInFor} finds no such dot for one of them.
  */
 export function withStandIns(clock: VersionVector, marks: Marks): Marks | undefined {
   const lost = marks.find((dot) => !clock.covers(dot));

@@ -29,26 +29,28 @@ export interface Origin {
    */
   readonly born: Marks;
   /**
-   * The item's number among those that the write `born` has inserted or moved. If `born` is empty, it is the item's
-   * index in the value with which the tracking began. For a moved element, the high bits also hold its {@link weightOf
-   * weight}, which says how much it was moved.
+   * The item's number among those that the write `born` has inserted or moved. `born` is empty for an item that the
+   * list or text already had when its provenance began, and this is then the item's index at that time. For a moved
+   * element, the high bits also hold its {@link weightOf weight}, which decides between concurrent moves.
    *
    * Invariant: it is not negative (asserted), and insertions and removals around the item do not change it.
    */
   readonly index: number;
   /**
-   * A number that is normally taken from the idempotency key of the write that inserted the item. `name + index` is the
-   * item's {@link tagOf tag}, an ID that survives retries and moves. If `name` is 0, a hash of `born` is used instead.
+   * The base of the item's {@link tagOf tag}, which is `name + index`. The tag is an ID by which a merge recognizes the
+   * item after a move, or when a retry has inserted it a second time. `name` is normally taken from the idempotency key
+   * of the write that inserted the item. If it is 0, a hash of `born` is used instead.
    *
-   * Invariant: all attempts of one write give their items the same names, and a move adjusts the name so that the tag
-   * stays the same.
+   * Invariant: all attempts of one write give their items the same `name`, and a move adjusts it so that the tag stays
+   * the same.
    */
   readonly name: number;
   /**
-   * The write that originally inserted the element, if that is not `born`.
+   * The write that first inserted the list element, if that differs from `born`, the write that gave it its present
+   * position.
    *
-   * Invariant: it is set only if the element has been moved since, or was inserted while the list's elements had unique
-   * ids.
+   * Invariant: it is set in only two cases. Either the element has been moved since its insertion, or it was inserted
+   * while the list was still merged by unique ids, and so had no provenance.
    */
   readonly firstBorn: Marks | undefined;
   /**
@@ -80,21 +82,22 @@ export interface Run extends Origin {
 /** The identities of all items of a list without ids, or of a text. */
 export interface Provenance {
   /**
-   * The revision of the format: 2 if release 0.5 or a later one has written it. Only revision 2 tracks moved elements,
-   * in `firstBorn` and `reordered`. If all siblings have revision 1, they are merged by that revision's rules.
+   * The version of the provenance's format: 2 if release 0.5 or a later one has written it. Only revision 2 recognizes
+   * an element that was moved, by the fields `firstBorn` and `reordered`. If all siblings have revision 1, their lists
+   * and texts are merged as release 0.4 merged them.
    */
   readonly revision: 1 | 2;
   /**
-   * The writes that set the first value, with which the tracking of identities began. Unless `isExact` is set, this is
-   * only an upper bound.
+   * The writes that set the value which the list or text had when this provenance began. The items of that value are
+   * identified only by their index in it. Unless `isExact` is set, these dots are only an upper bound of those writes.
    */
   readonly since: Marks;
   readonly isExact: boolean;
-  /** The last write that changed a text between LF and CRLF. */
+  /** For a text: the last write that changed its line endings from LF to CRLF, or back. */
   readonly lineEnds: Marks;
   /**
-   * If the list's elements had unique ids before this provenance began: the last writes that reordered them during that
-   * time.
+   * A list is merged by its elements' ids while those are unique, and gets a provenance only when they no longer are.
+   * For such a list, this has the last writes that reordered it before then.
    */
   readonly reordered: Marks;
   /**
@@ -123,8 +126,9 @@ export function originOf(born: Marks, index: number): Origin {
 export const GONE_MAX = 32;
 
 /**
- * The `index` of a moved element also stores its {@link weightOf weight}, multiplied by this number. No write inserts
- * this many items, so the two parts cannot overlap.
+ * A moved element has a {@link weightOf weight}, which decides between concurrent moves of it. The weight is multiplied
+ * by this number and added to the element's `index`. No write inserts this many items, so the two can be separated
+ * again.
  */
 const WEIGHT_UNIT = 2 ** 24;
 const WEIGHT_MAX = 2 ** 20;
@@ -198,9 +202,9 @@ export function itemCount({ runs }: Provenance): number {
 }
 
 /**
- * Applies `change` to all marks in a provenance. An import or an undo uses this to rename the dots
- * (copies/renaming.ts). A name that was implied by the old dots is made explicit, so that the items keep their
- * {@link tagOf tags}.
+ * Applies `change` to all lists of dots in a provenance. An import or an undo uses this to rename the dots
+ * (copies/renaming.ts). An item's {@link tagOf tag}, the ID that survives moves and retries, is computed from its dots
+ * unless the item has a `name`. So such items get a `name` here, and their tags stay the same.
  */
 export function withMarks(provenance: Provenance, change: (marks: Marks) => Marks): Provenance {
   const runs = provenance.runs.map((run) => ({

@@ -1,12 +1,14 @@
 /**
- * A receipt is the deduplication record of one increment in a total. If a retry applies the increment again through
- * another node, the merge finds two receipts with the same name, and counts only one (decision 82).
+ * The receipts of a counter's increments, by which a retried increment counts only once (decision 82). A counter has
+ * one running total for each actor, and each total has a receipt for each of its recent increments. If a retry applies
+ * an increment again through another node, the merge finds two receipts with the same idempotency key, here `x`, and
+ * subtracts one:
  *
  *     before   total of A: -1, receipts [x]     total of B: -3, receipts [x: -1, y: -2]
  *     after    total of A: -1, receipts [x]     total of B: -2, receipts [y: -2]
  *
  * A counter can have thousands of receipts, so they are never decoded into objects. Each consists of its size (u16),
- * the name of its operation (8 bytes), the event number of its dot (varint), and its amount as text.
+ * the idempotency key (8 bytes), the counter of its write's dot (varint), and its amount as text.
  */
 import { Writer } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
@@ -97,7 +99,8 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   if (isSettled !== undefined) {
     for (const total of totals) {
       const { receipts, dot } = total;
-      // Always keep the newer half of the receipts, because they recognize a retry even if all replicas have restarted.
+      // Always keep the newer half of a running total's receipts, even if `isSettled` allows dropping them. They are
+      // stored with the value, so they still recognize a retried increment after all replicas have restarted.
       const stays = (at: number): boolean =>
         at >= receipts.length / 2 || !isSettled({ actor: dot.actor, n: numberAt(receipts, at).n });
       total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);
@@ -105,7 +108,7 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   }
   let over = totals.reduce((bytes, { receipts }) => bytes + receipts.length, 0) - sharedLimits.receiptsBytesMax;
   if (over <= 0) return;
-  // Drop more than necessary, so that the next writes need not do this again.
+  // The receipts exceed their size limit. Drop more of them than necessary, so that the next writes stay below it.
   over += sharedLimits.receiptsBytesUsual;
   for (const total of totals.sort((a, b) => b.receipts.length - a.receipts.length)) {
     if (over <= 0) return;

@@ -38,7 +38,7 @@ export interface ChangeNode {
    * that follows the merge. It is never stored.
    */
   open?: "here" | "below";
-  /** The conflict, if `open` is `here`. */
+  /** The unresolved conflict at this very path. It is set if `open` is `here`. */
   question?: CarriedConflict;
 }
 
@@ -62,8 +62,9 @@ export interface MarkedCandidate extends Candidate {
   readonly setter: number | undefined;
   readonly provenance: Provenance | undefined;
   /**
-   * Candidates that came out of the same merge of arrays or texts share this object, which shows that their items have
-   * matching identities. It is only compared by reference.
+   * Conflicting values that came out of the same item-by-item merge of lists or texts have the same object here. That
+   * tells a write that their provenances identify the items in the same way, so that it need not match the items by
+   * content. The object is only compared by reference.
    */
   readonly group: object | undefined;
   /** The change record of the edits that were made inside this value while its conflict was open. */
@@ -97,9 +98,10 @@ export interface PathEntry {
    */
   readonly removals: Marks;
   /**
-   * Whether `removals` apply only to the direct children of this path (forgetting.ts).
+   * Whether this entry's `removals`, the writes that may have removed paths below it, stand only for removals of its
+   * direct children (forgetting.ts).
    *
-   * Invariant: if it is set, `marks` also cover the removals further down.
+   * Invariant: if it is set, `marks` also cover the writes that have removed deeper paths.
    */
   readonly isShallow?: boolean;
   /**
@@ -110,40 +112,49 @@ export interface PathEntry {
   /** Whether the last change removed the path. Invariant: if it is set, the version has no value here. */
   readonly isAbsent: boolean;
   /**
-   * When the last change was made, or an upper bound of that. Invariant: carrying a conflicting value over does not
-   * change its stamp, so the candidates keep their order.
+   * When the path was last changed, or an upper bound of that time.
+   *
+   * Invariant: a write that only stores a conflicting value again keeps that value's stamp, so the newest value of a
+   * conflict stays the newest.
    */
   readonly stamp: number;
   /**
    * The values that the path had before its last change, the newest first. A merge finds the common ancestor in them.
    *
-   * Invariant: there are at most two (asserted). Only an exact entry of a single write keeps values. But in any entry,
-   * the last element may instead name the write that created the path (births.ts). The entry of a carried conflicting
-   * value uses both elements for other purposes (carried.ts).
+   * Invariant: there are at most two (asserted). An entry keeps values only if it names a single write that is known to
+   * have changed the path (`isExact`).
+   *
+   * The list has two other uses. In any entry, its last element may hold no value, and name the write that created the
+   * path (births.ts). In the entry of a carried conflicting value, its two elements describe the conflict (carried.ts).
    */
   readonly earlier: readonly Earlier[];
   /**
-   * For a counter: how much each actor has added to it. For an object or a list, the tally only names the put that has
-   * overwritten the counters inside.
+   * For a counter: how much each actor has added to it. An object or a list has a tally if a put has overwritten the
+   * counters inside it. That tally has no totals, and only names the put.
    */
   readonly tally: Tally | undefined;
   /**
-   * For a list without ids or a text: which write inserted each element or line. For the entry of the order of a list
-   * with ids: which write last moved each element (sequences/moved-ids.ts).
+   * For a list without ids or a text: which write inserted each element or line. It is ignored unless it has as many
+   * items as the value needs.
    *
-   * Invariant: it is stored only if the node has no children. The identities are used only if their number matches the
-   * value.
+   * A list with ids has a separate entry for the order of its elements. There, this field says which write last moved
+   * each element (sequences/moved-ids.ts).
+   *
+   * Invariant: it is stored only if the entry's node has no children.
    */
   readonly provenance?: Provenance | undefined;
 }
 
-/** An earlier value of a path: what the path held from the writes in `since` until its next change. */
+/**
+ * An earlier value of a path. The writes in `since` set the path to the value `kept`, which it had until its next
+ * change.
+ */
 export interface Earlier {
   readonly since: Marks;
   readonly kept: Kept;
   /**
-   * If the path is an element that was removed from a list: its former index. The entry of a carried conflicting value
-   * uses this field for other data (carried.ts).
+   * If the path is an element that was removed from a list: its former index. In the entry of a carried conflicting
+   * value, the field instead encodes the conflict's kind, or which write set the value (`carriedEntry` in carried.ts).
    */
   readonly at: number | undefined;
 }
@@ -188,11 +199,17 @@ export interface Copy {
  */
 export interface Tally {
   /**
-   * The changes of the counter that no total counts, such as the write that set the start value. Invariant: it covers
-   * all of them. The totals can be added only to a version that has seen `base`.
+   * The dots of the counter's changes that are in none of the running `totals`, such as the write that set its start
+   * value. A merge can add the totals to another version's counter only if that version has seen these writes.
+   *
+   * Invariant: it covers all such changes.
    */
   readonly base: Marks;
-  /** One running total for each actor. Invariant: they are sorted by actor, and no actor has two (asserted). */
+  /**
+   * For each actor, the running total of what it has added to the counter.
+   *
+   * Invariant: they are sorted by actor, and no actor has two (asserted).
+   */
   readonly totals: readonly Total[];
   /**
    * The puts that have overwritten the counter without reading it (assignments.ts).
@@ -201,15 +218,17 @@ export interface Tally {
    */
   readonly assigned?: Assignment | undefined;
   /**
-   * The amount that the write which is being recorded adds to the counter. It cannot be put into its actor's total yet,
-   * because the write has no dot.
+   * The amount that the write which is being recorded adds to the counter. It belongs in the running total of the
+   * write's actor, but the actor is not known yet, because the write gets its dot later.
    *
    * Invariant: a decoded tally never has this field, because the decoder adds it to the total of the version's actor.
    */
   readonly own?: Decimal;
   /**
-   * The ID by which a retry of the increment `own` is recognized (receipts.ts). Invariant: it is only set together with
-   * `own` (asserted).
+   * The idempotency key of the write that is being recorded, by which a retry of its increment (`own`) is recognized
+   * (receipts.ts).
+   *
+   * Invariant: it is only set together with `own` (asserted).
    */
   readonly receipt?: Uint8Array | undefined;
 }

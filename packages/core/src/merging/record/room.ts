@@ -11,13 +11,14 @@ import type { ChangeNode, PathEntry } from "./record.js";
  */
 export const RECENT = 14 * 86_400_000 * 1024;
 /**
- * When a record is trimmed, its entries must leave this many bytes free for earlier values, so that a small write can
- * still keep the values that it has replaced.
+ * When a change record is too large, entries are dropped until at least this many bytes are free for the earlier values
+ * of paths. That way a small write can still keep the values that it has replaced.
  */
 export const DETAILS_BYTES_MIN = 192;
 /**
- * Up to this many entries of each recent write raise the record's size limit, if they need to. The compact format would
- * save little on so few entries.
+ * A change record may exceed its usual size limit to keep the entries of recent writes, but only up to this many for
+ * each write. A write with more entries can use the compact format, which writes equal entries once, and would save
+ * little on so few.
  */
 const SMALL_WRITE_ENTRIES = 4;
 const BIRTH_BYTES = 7;
@@ -37,8 +38,12 @@ export function annexBytesMax(valueBytes: number, recordBytes: number): number {
 }
 
 /**
- * Whether this entry may raise the record's size limit, because a merge needs it however old it is. That holds for
- * counters, the elements of sets, lists and texts with item identities, and carried conflicting values.
+ * Whether a merge needs this entry however old it is, so that the change record may exceed its usual size limit to keep
+ * it. That holds for the entry of:
+ * - a counter;
+ * - an element of a set;
+ * - a list or a text with a provenance;
+ * - a carried conflicting value.
  */
 export function isCounted(entry: PathEntry | undefined, isInSet: boolean): boolean {
   return (
@@ -49,10 +54,13 @@ export function isCounted(entry: PathEntry | undefined, isInSet: boolean): boole
 }
 
 /**
- * The size limit for this particular record. It is higher than {@link recordBytesMax} in two cases: if the entries that
- * merges always need (see {@link isCounted}) take more space, or if the entries of recent small writes do. The latter
- * happens only if the value's fields are smaller than their entries. `sizes` has the encoded size of each node, parents
- * first.
+ * The size limit for this particular change record. It is higher than the usual one, {@link recordBytesMax}, if either
+ * of these needs more space:
+ * - the entries that merges always need, such as those of counters (see {@link isCounted});
+ * - the entries of recent writes that changed only a few paths. The usual limit grows with the value's size, so this
+ *   happens only if the value's fields are smaller than their entries.
+ *
+ * `sizes` has the encoded size of each node of the record, parents first.
  */
 export function limitOf(
   root: ChangeNode,

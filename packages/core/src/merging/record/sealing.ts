@@ -21,8 +21,8 @@ import type { Sealed } from "./record.js";
 export const DIGEST_BYTES = 8;
 
 /**
- * The keys for two hashes of a value: its digest, and the slope of the line for its secret shares. They are not secret,
- * and only make the two hashes independent of each other.
+ * Sealing a value needs two keyed hashes of it: the digest, and the slope of the line on which its secret shares lie
+ * (Shamir's scheme). These are their keys. They are not secret, and only make the two hashes independent of each other.
  */
 const DIGEST_KEY = /* @__PURE__ */ Uint8Array.of(1);
 const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
@@ -55,7 +55,8 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   if (canonical.length > charsMax) return { kind: "sealed", digest, share: undefined };
 
   const key = keyedHash(SLOPE_KEY, salted);
-  // The share is computed in words of four bytes. Three spaces, which JSON ignores, fill up the last word.
+  // The secret share is computed from the value's JSON, four bytes at a time, and an incomplete group at the end is
+  // left out. Three added spaces, which JSON ignores, make sure that only padding is lost that way.
   const bytes = bytesOf(`${typeof value === "object" ? printJson(value) : canonical}   `, hashing);
   const share = new Writer(noText, bytes.length + 4);
   const point = x();

@@ -21,8 +21,9 @@ export class Skimmer extends Decoder implements StoredRecord {
   readonly spots: Spot[] = [];
   readonly bytes: Uint8Array;
   /**
-   * Counts the fields seen so far that force a node to be decoded, such as tallies and conflicts. A child is
-   * {@link StoredChild.isPlain plain} if this count does not rise while it is scanned.
+   * Counts the fields scanned so far, such as tallies and conflicts, that a write must decode and cannot just copy into
+   * its new record. If this count does not rise while a child node is scanned, that child can stay undecoded
+   * ({@link StoredChild.isPlain}).
    */
   #unusual = 0;
   /**

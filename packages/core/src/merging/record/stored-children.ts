@@ -21,8 +21,11 @@ export interface StoredChild {
   readonly spotsFrom: number;
   readonly spotsEnd: number;
   /**
-   * Whether a write may copy this child's bytes without decoding them. Invariant: such a child, and all nodes below it,
-   * have no tally, no conflict, no order of a list, no long list of marks, and no dot that the version's clock lacks.
+   * Whether a write may copy this child node's bytes into its new change record without decoding them.
+   *
+   * Invariant: neither such a child nor any node below it has something that a write must look at. That is a counter's
+   * tally, a conflict, the entry for a list's order, a list of marks that is too long, or a dot that the version's
+   * pruned clock no longer covers.
    */
   readonly isPlain: boolean;
   readonly below: readonly StoredChild[] | undefined;
@@ -36,11 +39,15 @@ export interface Spot {
   readonly from: number;
   readonly end: number;
   /**
-   * What the field holds. `own` and `own stamp` are placeholders for the version's dot and timestamp. `new actor` is
-   * the full definition of an actor, and `actor` a later reference to it by number.
+   * What this field of the encoded change record holds. `own` and `own stamp` are placeholders for the version's dot
+   * and timestamp, and `stamp` is any other timestamp. `new actor` is the full definition of an actor, and `actor` a
+   * later reference to it by number.
    */
   readonly kind: "own" | "actor" | "new actor" | "stamp" | "own stamp";
-  /** The field's decoded value: an actor's number in the record, or a timestamp. */
+  /**
+   * The decoded value of this field of the change record. Depending on `kind`, it is the number by which the record
+   * refers to an actor, or a timestamp.
+   */
   readonly value: number;
 }
 

@@ -9,8 +9,8 @@
 import { printJson, type Json } from "../values/json.js";
 
 /**
- * One step in rebuilding an old text from the text that replaced it: take `gap` characters that only the old text has,
- * and then copy `count` characters from the offset `from` in the new text.
+ * One step in rebuilding an old text from the text that replaced it. First take the next `gap` characters of those that
+ * only the old text has (`Difference.own`). Then copy `count` characters from the offset `from` in the new text.
  */
 export interface Range {
   readonly gap: number;
@@ -27,7 +27,10 @@ export interface Difference {
   readonly own: string;
 }
 
-/** The diff searches the new text for pieces of the old one of this length, so no copied range is much shorter. */
+/**
+ * To find what an old text has in common with the new one, the diff cuts pieces of this length from the old text, and
+ * searches for them in the new. Common stretches that are much shorter are not found.
+ */
 const PROBE_CHARS = 32;
 /**
  * A match is extended in blocks of this many characters, because comparing strings is many times faster than comparing
@@ -67,8 +70,8 @@ export class Successor {
     const last = text.length - PROBE_CHARS;
     let own = "";
     let done = 0;
-    // Start at offset 1. The JSON of a single line begins with a quote, which the JSON of the whole text does not have
-    // at that place.
+    // The first piece to search for starts at offset 1, and not 0. `text` may be one line of a longer string, printed
+    // as JSON. It then begins with a quote, which the JSON of the whole string does not have before that line.
     for (let at = 1, step = PROBE_CHARS; at <= last;) {
       const found = this.#find(text.slice(at, at + PROBE_CHARS));
       if (found < 0) {
@@ -102,8 +105,9 @@ export class Successor {
   }
 
   /**
-   * The text that these ranges copy from this value's JSON, concatenated. Undefined if the total exceeds the limit,
-   * which only happens with a faulty record.
+   * Cuts these ranges out of the new value's JSON and concatenates them, as the first step in rebuilding an old value
+   * from its diff. Undefined if the ranges add up to many times the JSON's length (`COPIES_MAX`), which only happens
+   * with a faulty change record.
    */
   copied(ranges: readonly Range[]): string | undefined {
     const { json } = this;

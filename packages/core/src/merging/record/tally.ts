@@ -36,8 +36,9 @@ export interface Counter {
 }
 
 /**
- * Adds the increment `own` to the running total of the actor that wrote it. The decoder calls this, because a write has
- * no dot yet when its record is encoded.
+ * Adds a version's own increment of a counter, `own`, to the running total of the actor that wrote the version. This
+ * happens when the change record is decoded. It could not be done when the record was encoded, because the write had no
+ * dot, and so no actor, yet.
  */
 export function withOwnCounted(
   { base, totals, assigned }: Tally,
@@ -53,8 +54,9 @@ export function withOwnCounted(
 }
 
 /**
- * Limits a counter's tally to `TOTALS_MAX` running totals. It drops those of the actors that have been idle longest,
- * and adds their dots to `base`, which covers all changes that no total counts.
+ * Limits a counter's tally to `TOTALS_MAX` running totals, one for each actor. It drops the totals of the actors that
+ * have been idle longest. Their dots go into the tally's `base`, so a merge treats their increments as part of the
+ * counter's start value.
  */
 export function bounded(tally: Tally): Tally {
   if (tally.totals.length <= TOTALS_MAX) return tally;
@@ -64,9 +66,10 @@ export function bounded(tally: Tally): Tally {
 }
 
 /**
- * Makes two counters agree about the events that both have counted. Their totals for these can differ if one side has
- * subtracted an increment that was applied twice, or has dropped old receipts. The total with fewer receipts is the
- * later state, so the result is `counter` with those totals of `other`, and with its value adjusted.
+ * Prepares two versions of a counter for a merge. Both may have a running total for the very same writes of an actor,
+ * and yet differ: one may have subtracted an increment that a retry had applied twice, or have dropped old receipts.
+ * Either leaves fewer receipts, so the total with fewer is the newer one. Returns `counter` with any such newer totals
+ * from `other`, and with its value adjusted to match.
  */
 export function aligned(counter: Counter, other: Counter): Counter {
   const theirs = byActor(other.tally);
@@ -88,8 +91,8 @@ export function countedOnce({ value, tally, clock }: Counter): Counter {
 }
 
 /**
- * Merges two counters: returns the value of `to`, plus the increments that only `from` has seen. Undefined if the
- * totals of `from` cannot tell exactly what those increments add up to.
+ * Merges two versions of a counter: returns the value of `to`, plus the increments that only `from` has seen. Undefined
+ * if the running totals in the tallies do not tell exactly what those increments add up to.
  */
 export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   if (!coversAll(to.clock, from.tally.base)) return undefined;
@@ -110,8 +113,9 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
 }
 
 /**
- * Whether the first counter already includes the write `dot`, although its pruned clock no longer shows that. This is
- * assumed if it has seen a write from a much later restart of the same node (old-starts.ts).
+ * Whether the counter in the first argument already includes the write `dot`, which the counter `from` has, although
+ * its vector clock was pruned and no longer shows that. This is assumed if the clock has a write from a much later
+ * restart of the same node (old-starts.ts).
  */
 function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   const first = clock.lifetimes.find(({ instance }) => instance === dot.actor.instance);
@@ -121,8 +125,9 @@ function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
 }
 
 /**
- * Whether the tally may once have included this total, and then dropped it for lack of space. That is possible if the
- * tally is full, and all its totals are at least as new.
+ * A counter's tally has room for the running totals of `TOTALS_MAX` actors, and drops the oldest beyond that. This
+ * tells whether it may once have had the given total, and dropped it. That is possible if the tally is full, and all
+ * its totals are at least as new.
  */
 function mayHaveDropped({ totals }: Tally, { stamp }: Total): boolean {
   return totals.length >= TOTALS_MAX && totals.every((kept) => kept.stamp >= stamp);
@@ -148,9 +153,11 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
 }
 
 /**
- * Merges two counters of which one was overwritten by a put that the other has not seen. Puts of the same number count
- * as one put, unless one of them came after the other side's increments, and so may have been meant to undo them.
- * Undefined if the result is a conflict.
+ * Merges two versions of a counter, if a put has overwritten one of them and the other has not seen that put. Returns
+ * undefined for a conflict.
+ *
+ * If both were set to the same number, the puts count as one, and the increments of both sides are added to it. But a
+ * put that is later than the other side's increments may have been meant to undo them, so that is a conflict.
  */
 export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
   for (const [{ tally, value }, other] of [
@@ -165,7 +172,10 @@ export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
   return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
 }
 
-/** Whether `counter` has seen some of the increments that `other` counts, and was then reset without them. */
+/**
+ * Whether a write has overwritten `counter` after it had seen increments that `other` still counts. That shows in a
+ * running total of `other`, of which `counter` has seen some writes without having that total in its own tally.
+ */
 export function hasDiscarded(counter: Counter, other: Counter): boolean {
   const known = byActor(counter.tally);
   return other.tally.totals.some(({ dot, from }) => {
@@ -192,8 +202,8 @@ export function joinTallies(a: Counter, b: Counter): Tally {
 }
 
 /**
- * How many writes of the dot's actor a counter has seen. If the counter's clock was pruned, its `total` for that actor
- * still shows this.
+ * How many writes of the dot's actor this version of a counter has seen. Normally its vector clock says so. If the
+ * clock was pruned, the counter's running `total` for that actor still has the dot of the last increment.
  */
 function seenOf({ clock }: Counter, { actor }: Dot, total: Total | undefined): number {
   return Math.max(clock.get(actor), total?.dot.n ?? 0);

@@ -54,9 +54,10 @@ export function isDated({ revision, items }: Sequence): boolean {
 }
 
 /**
- * Gives new, matching identities to the items of versions that began to track identities at different writes, so that
- * they can be merged. The new identities count as beginning with the write that follows the merge. Each version must
- * record which write inserted each item (see {@link isDated}).
+ * Makes lists comparable whose provenances began at different writes, and so identify the same elements differently. It
+ * matches up the elements, and gives each the same new identity in all versions, so that the lists can be merged item
+ * by item. The new provenance counts as beginning with the write that follows the merge. Each version must record which
+ * write inserted each element (see {@link isDated}).
  */
 export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
   const shapes = possibleShapes([[]], rule);
@@ -101,9 +102,9 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
 }
 
 /**
- * Whether the item's tag (its ID across moves and retries) can be compared between any two versions. That is so if a
- * tracked write has inserted it, and it was not moved. An item that was there before the tracking began is tagged by
- * its index at that time, which differs between versions, and a moved item may be one of those.
+ * Whether the item has the same tag (its ID across moves and retries) in any version that has it. That is so if it was
+ * inserted after the list's provenance began, and was never moved. An older item is tagged by the index that it had
+ * when the provenance began, which may differ between versions. A moved item may be such an older one.
  */
 function hasOwnTag({ born, firstBorn }: Item): boolean {
   return born.length > 0 && firstBorn === undefined;

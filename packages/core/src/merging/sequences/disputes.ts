@@ -51,8 +51,9 @@ export interface DisputedWrite {
 }
 
 /**
- * Limits the search for the earlier form of a disputed item, which compares pairs of items. With more pairs than this,
- * the search is skipped, and the conflict stays open.
+ * To tell whether a write includes a rival's change of an item, this file looks for the item's content from before the
+ * conflict, by comparing it with all other items. If that takes more comparisons than this, it is skipped, and the
+ * conflict stays open.
  */
 const PAIRS_MAX = 100_000;
 
@@ -93,8 +94,8 @@ class DisputedEdit {
   readonly #written: readonly Item[];
   readonly #writtenKeys: ReadonlySet<string>;
   /**
-   * The identities of the disputed items whose content the write has changed. If such an item was also moved, both its
-   * old and its new identity are here.
+   * The identities (see `idOf`) of the items that were in conflict, and whose content this write has changed. A move
+   * gives an item a new identity, so for a moved item both the old and the new one are here.
    */
   readonly #replaced: ReadonlySet<string>;
   #former: readonly Content[] | undefined;
@@ -122,8 +123,9 @@ class DisputedEdit {
   }
 
   /**
-   * Whether the written value contains the rival's changes in every dispute in which the rival has items of its own, so
-   * that the rival can be dropped. In a dispute in which the rival has no such items, the written items then win.
+   * Whether the write has taken in the changes of another conflicting value (`rival`), so that this value can be
+   * dropped. It must have done so in every dispute in which the rival has content that the writer was not shown. In the
+   * remaining disputes, the rival has nothing to lose, and the written items win.
    */
   takesOver(rival: Disputing): boolean {
     const places = [...rival.disputes.keys()].filter((place) => this.#wanted(rival, place).length > 0);
@@ -131,8 +133,9 @@ class DisputedEdit {
   }
 
   /**
-   * The identities of the items in the written value. The items in the `open` disputes are marked as still in conflict,
-   * and those in the other disputes as resolved by this write.
+   * The provenance of the written list or text. `open` has the positions of the disputes that remain after the write.
+   * Their items are marked as still in conflict, and the items of the other disputes as set by this write, which has
+   * resolved them.
    */
   provenance(open: ReadonlySet<number>, rivals: readonly Disputing[]): Provenance {
     const places = new Map([...this.shown.disputes.keys()].flatMap((at) => this.#leftAt(at).map((item) => [item, at])));
@@ -143,16 +146,18 @@ class DisputedEdit {
       if (place === undefined) return item;
       if (open.has(place)) return this.#carried(item);
       if (ids.every((each) => each.has(idOf(item)))) return { ...item, changed: OWN, disputed: NO_MARKS };
-      // The write resolves the dispute by keeping an item that some rival lacks. A version that has removed the item
-      // must not be matched with it again, so the item gets a new identity.
+      // The write resolves the dispute by keeping an item that some rival lacks. The item gets a new identity, as if
+      // this write had inserted it. Under its old identity, a later merge with a version that has removed it would find
+      // the same conflict again.
       return itemOf(item, { ...originOf(OWN, index++), gap: OWN });
     });
     return provenanceOf({ ...this.#edit, items });
   }
 
   /**
-   * Returns a rival as the write stores it again. In the `open` disputes it keeps its own items. In the resolved ones
-   * it gets the items that the writer was shown, so that the written value supersedes them in a merge.
+   * Returns another conflicting value (a rival) in the form in which the write stores it again. In the disputes that
+   * stay `open`, the rival keeps its own items. In the resolved ones it gets the items that the writer was shown, so
+   * that a merge sees only the written value as changed there.
    */
   carry({ candidate, sequence, disputes }: Disputing, open: ReadonlySet<number>): MarkedCandidate {
     const itemsAt = (place: number): Item[] =>
@@ -166,8 +171,10 @@ class DisputedEdit {
   }
 
   /**
-   * Marks a disputed item as stored again by this write. If the write has changed the content of that item, all its
-   * conflicting forms count as set by this write. Otherwise the changed form would supersede the others in a merge.
+   * Marks an item that stays in conflict as stored again by this write. Its field `disputed` names the writes that set
+   * its content. If this write has edited the item, that field names this write in all conflicting values, and not only
+   * in the edited one. Otherwise a merge would let the edited content replace the others, because its writer's clock
+   * covers them.
    */
   #carried(item: Item): Item {
     return { ...item, changed: OWN, disputed: this.#replaced.has(idOf(item)) ? OWN : item.disputed };
@@ -177,15 +184,19 @@ class DisputedEdit {
     return (this.shown.disputes.get(place) ?? []).flatMap((item) => this.#became.get(item) ?? []);
   }
 
-  /** The rival's items in this dispute whose content the writer was not shown there. Blank lines are left out. */
+  /**
+   * The items that a rival has in the dispute at `place`, and that the writer was not shown there. The write must
+   * contain these before the rival may be dropped. Blank lines do not count.
+   */
   #wanted({ disputes }: Disputing, place: number): Item[] {
     const shown = new Set(keysOfItems(this.shown.disputes.get(place) ?? []));
     return (disputes.get(place) ?? []).filter(({ key }) => !shown.has(key) && key.trim() !== "");
   }
 
   /**
-   * Whether the written value contains the rival's changes in this dispute. The write must either have added the
-   * rival's items unchanged, or have worked their changes into the disputed items that its writer was shown.
+   * Whether the written value contains the changes that another conflicting value (`rival`) has in the dispute at
+   * `place`. The write must either have added the rival's items unchanged, or have edited the items that its writer was
+   * shown there so that they include the rival's changes.
    */
   #hasChangesOf(rival: Disputing, place: number): boolean {
     const wanted = this.#wanted(rival, place);
@@ -201,9 +212,10 @@ class DisputedEdit {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
       const rivalText = textOf(missing);
       const written = textOf([...new Set([...left, ...this.#written])]);
-      // The shown lines may have contained the rival's changes even before this write, which `hasAll` accepts. But a
-      // rival with fewer lines has removed some, and comparing words cannot show whether the written text includes that
-      // removal.
+      // `hasAll` says that the written lines contain every word that the rival has added, and none that it has removed.
+      // It does not matter whether this write has put them there, or whether they were in the shown lines already. It
+      // requires the rival to have at least as many lines, because comparing words cannot show whether the written text
+      // includes the removal of a whole line.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
         (rival.disputes.get(place)?.length ?? 0) >= left.length &&
@@ -219,11 +231,12 @@ class DisputedEdit {
   }
 
   /**
-   * Whether this write has worked the rival's changes into an item: the item has them `after` the write, and lacked
-   * them `before`.
+   * Whether this write has edited an item so that it includes the changes from `ancestor` to `rival`, the item's
+   * content in another conflicting value. The item must have those changes `after` the write, and must have lacked them
+   * `before`.
    *
-   * Testing only `after` is not enough. `ancestor` may belong to another dispute of the same conflict, and then hides
-   * some of the rival's changes. A write that brings changes over shows that its writer has looked at the rival.
+   * Testing only `after` is not enough. `ancestor` is a guess, and a wrong one hides some of the rival's changes. If
+   * the write itself has added changes of the rival, that shows that its writer has looked at the rival.
    */
   #bringsOver(ancestor: Json | undefined, rival: Json, [before, after]: readonly [Json, Json]): boolean {
     return [ancestor, undefined].some((since) => this.#has(since, rival, after) && !this.#has(since, rival, before));
@@ -235,9 +248,9 @@ class DisputedEdit {
   }
 
   /**
-   * Guesses the earlier form of a rival's `item`: the most similar item that the value had before the conflict, and
-   * that is no longer among the undisputed items. If the value before the conflict is not known, the most similar of
-   * the `shown` items is used.
+   * Guesses what an `item` of another conflicting value contained before the conflict. The guess is the most similar
+   * item of the list or text from before the conflict, among those that are not still there unchanged. If that older
+   * value is not known, it is the most similar of the disputed items that the writer was `shown`.
    */
   #ancestorOf(item: Item, shown: readonly Item[]): Content | undefined {
     const { ancestor } = this.write;

@@ -45,9 +45,9 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
 }
 
 /**
- * Returns a function that takes two slots (positions in the merged list) with items of the same write, and finds the
- * items of other writes between them. It skips consecutive items of that write in one step, so a long insertion takes
- * linear time.
+ * Returns a function that takes two slots of the merged list, which hold items inserted by attempts of one write, and
+ * finds the items of other writes between them. A slot is one position in the merged list. The function skips
+ * consecutive items of that one write in a single step, so that a long insertion takes linear time.
  */
 function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => Slot[] {
   const places = new Map(slots.map((slot, at) => [slot, at]));
@@ -67,13 +67,17 @@ function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => 
 }
 
 /**
- * Two attempts of a write have inserted the same item at the positions `earlier` and `later`. This chooses the position
- * to keep. `between` has the items of other writes between the two. If a version has one of those together with only
- * one of the duplicates, that duplicate's position is kept, so that the order in that version is preserved.
+ * A write and its retry have inserted the same item twice, at the positions `earlier` and `later` of the merged list.
+ * This chooses which of the two to keep. `between` has the items of other writes between them.
+ *
+ * If some version has one of those items and the item at `earlier`, its users have seen the two in that order, and
+ * keeping `later` would swap them. The same holds the other way round. If that does not decide, the lower identity
+ * wins.
  */
 function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versions: Versions): Slot {
-  // A moved element has been given its new position in all versions, but only a version that has seen the move says
-  // anything about its order.
+  // A position is bound if some version has both its item and an item from `between`. The merge has already given each
+  // moved element its new position in all versions. So a version counts only if it has seen the write that put the item
+  // from `between` there.
   const isBound = (slot: Slot): boolean =>
     between.some(({ items }) =>
       versions.some(({ clock }, at) => slot.items[at] && items[at] && coversAll(clock, items[at].born)),
@@ -83,9 +87,10 @@ function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versi
 }
 
 /**
- * Whether a version that was restored or imported has an item which another version, unaware of the restore, has
- * removed or replaced (I1173). Nothing tells which came first: the restore may have brought the item back on purpose,
- * or a user may have removed it since.
+ * Whether a version that an undo or an import has written has a list item which another version has removed or
+ * replaced, without having seen the undo or import (I1173). The lists must then not be merged item by item, because
+ * nothing tells which came first. The undo may have brought the item back on purpose, or a user may have removed it
+ * since.
  */
 export function lacksRestoredItem(versions: Versions): boolean {
   return versions.some((version) => {

@@ -37,9 +37,11 @@ export interface Edited extends Sequence {
 const PAIRS_MAX = 10_000;
 
 /**
- * The identities of the items of `next`, which a write puts in the place of `old`. Undefined unless both are lists
- * without ids, or both are texts. It is also undefined for a changed tuple of numbers, such as a point. Its identities
- * start anew, so any concurrent change is a conflict.
+ * The provenance for `next`, the list or text by which a write replaces `old`. Undefined unless both are lists without
+ * ids, or both are texts.
+ *
+ * It is also undefined if the write changes a tuple of numbers, such as a point. A tuple must not be merged number by
+ * number, and without a provenance any concurrent change of it is a conflict.
  */
 export function provenanceAfter(
   trail: Trail,
@@ -60,8 +62,9 @@ export function provenanceAfter(
 }
 
 /**
- * The provenance that {@link sequenceAt} would give this list, computed without creating an object for each item.
- * Undefined if it would have to be derived from the entries of a list with ids.
+ * The provenance of the list at the cursor `at`: the stored one, or a new one if the record has none. It is what
+ * {@link sequenceAt} would give, but this creates no object for each element. Undefined if the list was recorded by its
+ * elements' ids, or has unique ids, because the provenance must then be computed from the elements' entries.
  */
 function provenanceAt(trail: Trail, at: Cursor, list: readonly Json[]): Provenance | undefined {
   const count = list.length + 1;
@@ -84,8 +87,9 @@ export function sequenceAt(trail: Trail, at: Cursor): Sequence {
 }
 
 /**
- * The provenance of a list that this write has created, as if it had appended all elements to an empty list. `since`
- * names the writes after which there was no list. `name` becomes `Origin.name` of the elements.
+ * The provenance of a list that this write has created. The elements count as appended to an empty list, so a merge
+ * joins them with those of a concurrent creation. `since` names the writes after which there was no list. `name` is the
+ * base of the elements' tags, by which a merge recognizes a repeated insertion (`Origin.name`).
  */
 export function provenanceOfAppended(list: Json, since: Marks, name: number): Provenance {
   const { length } = list as readonly Json[];
@@ -124,8 +128,9 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
     const replaced = new Set(replacing.values());
     for (const item of left.flatMap((place) => (replaced.has(place) ? [] : (old.items[place] as Item))))
       if (item.name !== 0 || kind === "list") gone.push(tagOf(item));
-    // Only a text notes where items were removed. If two writers remove the same lines and insert different ones, those
-    // are conflicting replacements. In a list, both new elements can stay.
+    // In a text, if lines were removed here and not replaced, the next line notes that in its `gap`. A merge needs this
+    // to see that two writers have removed the same lines and inserted different ones, which is a conflict. A list
+    // needs no such note, because both new elements can stay.
     const hasGap = kind === "text" && replacing.size < replaceable.length;
     const kept = old.items[to] as Item;
     items.push(withContent(hasGap ? { ...kept, gap: OWN } : kept, next[end] as Content));
@@ -186,8 +191,9 @@ function movesIn(old: readonly Item[], next: readonly string[], staying: Int32Ar
 }
 
 /**
- * The item after this write has moved it. It gets a new identity for its position (`born` and `index`). It keeps its
- * tag, by which other versions recognize it, and the writes that inserted and last changed it.
+ * The list element after this write has moved it. Its identity (`born` and `index`) stands for its position, so it gets
+ * a new one. It keeps its tag, the ID by which a merge recognizes it in versions that have not seen the move. It also
+ * keeps the dots of the writes that inserted it and last changed it.
  */
 function movedTo(item: Item, index: number): Item {
   return { ...item, born: OWN, index, name: (tagOf(item) - index) >>> 0, firstBorn: insertionOf(item), gap: NO_MARKS };
@@ -198,9 +204,10 @@ function placesBetween(from: number, to: number): number[] {
 }
 
 /**
- * Decides which added items replace which removed ones, and maps the index of each such added item to that of the
- * removed one. It makes as many pairs as the shorter list allows, and keeps their order. Where there is a choice, it
- * takes the pair with the highest `score`.
+ * A write has removed some items between two unchanged ones, and added others there. This decides which added item
+ * counts as an edit of which removed one, and maps the index of each such added item to that of the removed one. It
+ * makes as many pairs as possible, and keeps their order. Where there is a choice, it takes the pair with the highest
+ * `score`.
  */
 function paired(
   added: readonly number[],

@@ -33,8 +33,9 @@ export function provenanceOfForgotten(
   saved: readonly Content[],
 ): Provenance | undefined {
   const keys = new Set(keysOfItems(saved));
-  // Give up if the read included a conflicting element that the saved list lacks. A merge would mistake the save for a
-  // resolution of that conflict.
+  // Give up if the writer's read included an element that is in conflict, and the saved list lacks it. The writer may
+  // have been shown another conflicting value, but a merge would conclude that it has removed the element to resolve
+  // the conflict.
   const dropsRival = ({ disputed, key }: Item): boolean =>
     disputed.length > 0 && coversAll(read, disputed) && !keys.has(key);
   if (witnesses.some(({ items }) => items.some(dropsRival))) return undefined;
@@ -44,9 +45,10 @@ export function provenanceOfForgotten(
   if (base === undefined || isTupleChange(base.items, saved)) return undefined;
   const edited = afterEdit(base, saved, "list");
   if (witnesses.every(({ gone }) => gone.length === 0)) return provenanceOf(edited);
-  // A record does not say when an element was removed. So an element that seems new may instead have been in the read,
-  // and have been removed by another writer since. It gets an identity that all versions count as having seen and
-  // removed, which makes it a conflict.
+  // An element of the saved list that the later versions lack has two explanations: this writer has added it, or
+  // another writer has removed it since the read. A provenance does not say when an element was removed, so nothing
+  // tells which. The element is therefore recorded as one that always existed, and that this write has changed. A merge
+  // then reports a conflict between that change and its removal.
   const items = edited.items.map((item, at) => {
     const before = base.items[edited.places[at] as number]?.key;
     if (before === item.key || before === UNKNOWN) return item;

@@ -51,9 +51,10 @@ export function sequenceGroups<S extends Sided>(
 }
 
 /**
- * Combines into one group all lists that record which write inserted each element, even if they began to track
- * identities at different writes. Lists whose elements still have unique ids can join that group too. The other groups
- * are returned unchanged.
+ * Each of `groups` has sides whose provenances began with the same value, so that their lists can be merged element by
+ * element. This joins several such groups into one, if their lists record which write inserted each element: the
+ * elements can then be matched by those writes (aligning.ts). A side whose list still has unique ids, and so has no
+ * provenance, can join too. The other groups are returned unchanged.
  */
 function withDatedInOne<S extends Sided>(
   groups: readonly SequenceGroup<S>[],
@@ -76,8 +77,8 @@ function withDatedInOne<S extends Sided>(
 }
 
 /**
- * Whether a client's schema has added ids to this side's list elements, in a write that some other side has not seen.
- * The other side's elements could then not be matched with these by id.
+ * Whether a client's schema has added ids to the elements of this side's list, in a write that some other side has not
+ * seen. The other side's elements lack those ids, so they cannot be matched with these.
  */
 function hasNewIds({ at }: Sided, all: readonly Sided[]): boolean {
   return isDerivation(at.node?.entry) && all.some(({ version }) => !coversAll(version.clock, at.entry.marks));
@@ -95,9 +96,9 @@ function ofVersion(sequence: Sequence, { at, version: { clock } }: Sided): Versi
 }
 
 /**
- * Merges a group of lists or texts item by item. Returns one side if the merge is clean, and otherwise one side for
- * each conflicting value. Each result has the record entry of the original side whose disputed items it contains.
- * Undefined if the group cannot be merged by items.
+ * Merges the lists or texts of a group of sides item by item. Returns one side if there is no conflict, and otherwise
+ * one side for each conflicting value. Each such value takes its disputed items from one original side, and inherits
+ * that side's entry in the change record. Undefined if the group cannot be merged by items.
  */
 export function mergedSides<S extends Sided>(
   group: SequenceGroup<S>,
@@ -122,9 +123,9 @@ function hasCounter(value: Json, rules: RulesAt): boolean {
 }
 
 /**
- * Merges the provenances of a list or a text that is equal in all sides. The value itself is not needed: equal items
- * are at equal positions, so the positions stand in for the contents. Undefined if the provenances do not merge
- * cleanly.
+ * Merges the provenances of a list or a text that has the same value in all sides. The caller does not have that value.
+ * It is not needed, because the items at one index are equal in all sides, so the indexes can stand in for their
+ * contents. Undefined if merging by the provenances gives a conflict, or another number of items.
  */
 export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefined {
   const first = sides[0]?.at.node?.entry?.provenance;
@@ -143,7 +144,8 @@ export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefin
 }
 
 /**
- * The most items that {@link provenanceOfEqual} creates. It has no value against which to check the length, so a faulty
- * record could otherwise make it fill the memory.
+ * The longest list or text whose provenances {@link provenanceOfEqual} merges. That function creates an object for each
+ * item, and takes their number from the change record, without having the value to check it against. A faulty record
+ * could otherwise make it fill the memory.
  */
 const ITEMS_MAX = 1 << 20;

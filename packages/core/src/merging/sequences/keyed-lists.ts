@@ -52,8 +52,9 @@ function insertionIn(entry: PathEntry): Marks {
 }
 
 /**
- * Returns a cursor whose record fits a split of the value in this shape. If the value is a list that was recorded as a
- * sequence and now has unique ids, its provenance is converted into one entry for each element.
+ * Prepares a value's change record for a merge that splits the value into parts by `shape`. A list may have had
+ * duplicate ids when it was recorded, and so have a provenance, and have unique ids now. Its provenance is then
+ * converted into one entry for each element, which a merge by ids needs.
  */
 export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cursor {
   const { value, node, above, entry } = list;
@@ -71,7 +72,8 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   }
   const reordered = reorderingOf(sequence);
   if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));
-  // Any write that has changed the list may have removed elements from it, so all of them count as `removals`.
+  // The converted record has no entries for elements that were removed. Any write that has changed the list may have
+  // removed some, so the list's entry names them all in its `removals`.
   const own = { ...boundOf(sequence.since, list.marks, entry.stamp), isShallow: true };
   return new Cursor(value, { entry: own, shape, children }, above);
 }

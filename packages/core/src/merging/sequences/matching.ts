@@ -57,12 +57,12 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
 }
 
 /**
- * An alternative to {@link matched} for a list that is used as a row of fixed slots, such as seats, where most values
- * are equal. It matches items only at the same index. An ordinary diff would instead shift the equal values, and with
- * them the concurrent changes of other writers.
+ * An alternative diff to {@link matched}, for a list whose indexes have a meaning and whose values are mostly equal,
+ * such as a row of seats. It matches items only at the same index. An ordinary diff would see insertions and removals
+ * among the equal values. A merge would then shift another writer's concurrent booking to a different seat.
  *
- * Returns undefined if the list does not look like such a row, or if `byContents`, the ordinary diff, explains the
- * write with fewer changes.
+ * Returns the old index of each new item, or -1 (`places` below). Undefined if the list does not look like such a row,
+ * or if `byContents`, the ordinary diff, explains the write with fewer changes.
  *
  *     old      free   free   Ada    free
  *     next     Ada    free   free   free

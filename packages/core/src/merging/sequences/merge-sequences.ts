@@ -61,8 +61,9 @@ export function mergeSequences(
     dropEqualRuns(near, versions);
     if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
   }
-  // In a text, neighboring lines that are in conflict form one conflict. In a list, each element is a separate one,
-  // except with records of revision 1.
+  // In a text, neighboring lines that are in conflict are treated as one block, which wins or loses as a whole. In a
+  // list, each element is a conflict of its own. Lists that only release 0.4 has written (`revision` 1) are still
+  // merged by blocks, as that release did.
   const isByBlocks = kind === "text" || revision === 1;
   if (isByBlocks) widenDisputes(slots, versions);
   if (revision === 2) for (const slot of slots) if (slot.isDisputed) catchUp(slot);
@@ -70,8 +71,9 @@ export function mergeSequences(
 }
 
 /**
- * Whether concurrent writes have changed the item to the same content. If it has a counter, keeping that content would
- * lose an increment: two writers may each have changed 10 to 9.
+ * Whether concurrent writes have each changed the item, and have arrived at the same content. That is normally no
+ * conflict. But if the item contains a counter, keeping that content would lose an increment: two writers may each have
+ * changed 10 to 9.
  */
 function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
   const changed = standing.flatMap((at) => (items[at]?.disputed.length === 0 ? [items[at].changed] : []));
@@ -89,8 +91,9 @@ function catchUp(slot: Slot): void {
 }
 
 /**
- * Turns the lined-up items into the parts of the result: agreed items, and the alternatives for each conflict. With
- * `isByBlocks`, neighboring items that are in conflict form one conflict, even if removed items lie between them.
+ * Turns `slots`, the items of all versions lined up by identity, into the parts of the merged list or text. A part is
+ * an item on which the versions agree, or the alternatives of one conflict. With `isByBlocks`, neighboring items that
+ * are in conflict form one conflict, even if removed items lie between them.
  */
 function partsOf(slots: readonly Slot[], versions: readonly VersionSequence[], isByBlocks: boolean): Part[] {
   const parts: Part[] = [];
@@ -152,8 +155,9 @@ function insertionsIn(slots: readonly Slot[], versions: readonly VersionSequence
 }
 
 /**
- * Whether the insertions in `near` conflict: two versions have each removed lines at this position, and have put
- * different ones there. Insertions that replace nothing never conflict, and are all kept.
+ * Whether the lines that several versions have inserted at one position of a text, `near`, are in conflict. They are if
+ * two versions have each removed lines at this position, and have put different ones there. Insertions that replace
+ * nothing never conflict, and are all kept.
  */
 function areRivals(near: readonly Slot[], versions: readonly VersionSequence[]): boolean {
   const replacing = versions.flatMap(({ clock, items: all }, at) => {
@@ -193,9 +197,9 @@ function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequenc
 }
 
 /**
- * The different contents that the versions have in these disputed slots, the newest last. A version is left out if it
- * adds nothing. For example, Ada and Bob disagree about two lines. Cy has the same first line as Ada, and has not
- * changed the second. Then Cy gets no alternative of his own.
+ * The alternatives of one conflict in a list or a text: the different contents that the versions have for its items
+ * (`slots`), the newest last. A version is left out if it adds nothing. For example, Ada and Bob disagree about two
+ * lines. Cy has the same first line as Ada, and has not changed the second. Then Cy gets no alternative of his own.
  */
 function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Alternative[] {
   const hasAllOf = (one: number, other: number): boolean =>
@@ -203,8 +207,9 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
   let holders = [...versions.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
   for (const at of holders) {
     const others = holders.filter((other) => other !== at);
-    // Leave this version out only if the remaining ones still have every conflicting item. It may be the last to have
-    // an item of a version that was left out earlier in this loop.
+    // This version's alternative is dropped only if every conflicting item is still in one of the remaining
+    // alternatives. The check is needed because an earlier round of this loop may have dropped another version, relying
+    // on this one to have its items.
     const areEnough = slots.every(({ items, standing }) =>
       standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
     );
@@ -225,8 +230,9 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
 }
 
 /**
- * The writes that set this item, for its `disputed` field. An item of an `initial` value has none, but an empty field
- * would mean that the item is not in conflict. So the last changes of the whole sequence are used then.
+ * The dots to store in the field `disputed` of an item that is in conflict, which are normally those of the writes that
+ * set the item. No write has set an item of the writer's default (`initial`) value, but an empty field would mean that
+ * the item is not in conflict. Such an item gets the dots of the last changes of the whole list or text.
  */
 function disputedSince(item: Item, version: VersionSequence): Item["disputed"] {
   const since = sinceOf(item, version);
@@ -239,9 +245,10 @@ interface Choice {
 }
 
 /**
- * Combines the alternatives of several independent disputes into whole conflicting values: at most one for each version
- * that takes part in a dispute. In a dispute in which a version takes no part, its value gets an alternative of another
- * version. Listing all combinations would make the number of values grow exponentially.
+ * A list or a text may have several independent disputes, each with its alternatives. This picks one alternative from
+ * each dispute to form a whole conflicting value. Listing all combinations would make the number of values grow
+ * exponentially. So there is at most one value for each version that takes part in a dispute. It has that version's own
+ * alternative wherever there is one, and another version's elsewhere.
  */
 function choicesIn(disputes: readonly Alternative[][], count: number): Choice[] {
   const ownOf = (dispute: Alternative[], at: number): Alternative | undefined =>

@@ -1,17 +1,20 @@
 /**
- * Records which write has last moved each element of a list with ids (decision 100). The entry of the list's order keeps
- * that as a provenance with one run for each moved element. The runs name their elements, so insertions and removals
- * need not touch them.
+ * Records which write has last moved each element of a list with ids, so that concurrent moves of different elements
+ * merge (decision 100).
  *
  *     write 1   a b c d
  *     write 2   c a b d   c: moved by write 2
  *     write 3   c b d a   c: moved by write 2   a: moved by write 3
  *
- * The fields have these meanings here:
+ * The change record has an entry for the order of such a list, and the moves are stored there. They reuse the type
+ * `Provenance`, with one `Run` for each moved element. A run names its element by id, so insertions and removals need
+ * not touch it. The fields have these meanings here:
  * - `since` covers all moves that have no run, such as those that an earlier release has recorded.
- * - `name` is a hash of the element's token, and `born` is its last move.
- * - `changed` is the last move that was certainly of this element. See {@link isExchange}.
- * - `disputed` is set in the candidates of a conflict, for the elements that they have in different places.
+ * - `name` is a hash of the element's id, and `born` is the write that last moved the element.
+ * - `changed` is the last write that has certainly moved this element. After a swap of two neighbors, it is not known
+ *   which of them was moved (see {@link isExchange}).
+ * - `disputed` is set if the order is in conflict, for the elements that the conflicting orders have in different
+ *   places.
  */
 import { birthOf, derivedSince } from "../record/births.js";
 import { carriedBy } from "../record/carried.js";
@@ -33,11 +36,13 @@ export function movesFrom(since: Marks, runs: readonly Run[]): Provenance {
 export function movesAt(order: Cursor): Provenance {
   const { node, entry, marks } = order;
   const stored = node?.entry?.provenance;
-  // If this order is a carried conflicting value and names no disputed element, the conflict is about moves that were
-  // not recorded one by one. The stored moves are then incomplete, and are ignored.
+  // Use the stored moves, with one exception. A write may have stored this order again as a value of an open conflict,
+  // without marking any element as disputed. That conflict is then about moves which were not recorded one by one, so
+  // the stored moves are incomplete.
   if (stored !== undefined && (carriedBy(entry) === undefined || hasDisputedMove(stored))) return stored;
   const birth = node === undefined ? birthOf(entry) : undefined;
-  // The write that has created a list has moved nothing in it.
+  // If the list is unchanged since the write that created it, nothing in it has been moved. Otherwise any write in
+  // `marks` may have moved elements.
   const isUnmoved = birth !== undefined && sameMarks(birth, marks);
   return movesFrom(isUnmoved ? (derivedSince(entry) ?? NO_MARKS) : marks, []);
 }
@@ -47,16 +52,17 @@ export function hasDisputedMove(moves: Provenance | undefined): moves is Provena
 }
 
 /**
- * The 32-bit hash by which the recorded moves of a list name the element with this id. `order` is the path of the
- * list's order. The hash is never 0, because `withName` would take that for a missing name and replace it.
+ * The change record lists the moves in a list with ids by a 32-bit hash of each moved element's id, which this
+ * computes. `order` is the path of the list's order. The hash goes into the field `Run.name`, where 0 means "not set"
+ * and would be overwritten by `withName`, so it is never 0.
  */
 export function nameOfId(order: Trail, id: Json): number {
   return hashOf(order.below({ id }).token) || 1;
 }
 
 /**
- * Updates the recorded moves (`old`) of a list with ids, for a write that changes the order of the ids from `before` to
- * `after`. The moved elements are found with the same diff as in a list without ids.
+ * For a write that changes a list's order, given as its elements' ids `before` and `after`: updates `old`, which says
+ * which write last moved each element. A diff of the two lists of ids shows which elements this write has moved.
  */
 export function movesAfter(order: Trail, old: Provenance, before: readonly Json[], after: readonly Json[]): Provenance {
   const keys = before.map(canonicalJson);
@@ -76,8 +82,9 @@ export function movesAfter(order: Trail, old: Provenance, before: readonly Json[
 }
 
 /**
- * The recorded moves after this write has resolved a conflict about a list's order. The resolution counts as a new move
- * of each disputed element, so two different concurrent resolutions are a conflict again.
+ * Updates which write last moved each element of a list, after this write has resolved a conflict about the list's
+ * order. The resolution counts as a new move of each element whose position was in conflict. So two concurrent
+ * resolutions that differ are a conflict again.
  */
 export function withDisputesSettled({ since, runs }: Provenance): Provenance {
   const settled = (run: Run): Run => ({ ...run, born: OWN, changed: OWN, disputed: NO_MARKS });
@@ -87,7 +94,10 @@ export function withDisputesSettled({ since, runs }: Provenance): Provenance {
   );
 }
 
-/** Combines the records of several moves of one element, which have all led to the same position, into one. */
+/**
+ * Several versions have each moved one list element to the same position. This combines what their change records say
+ * about those moves (`runs`) into one move, which names all their writes.
+ */
 export function joinedMove(runs: readonly Run[]): Run {
   const born = unionOf(runs.map((run) => run.born));
   const changed = unionOf(runs.map((run) => run.changed));
@@ -95,8 +105,9 @@ export function joinedMove(runs: readonly Run[]): Run {
 }
 
 /**
- * Merges the recorded moves of versions that have a list in the same order. Undefined if no version has recorded a
- * move.
+ * For a list with ids that has the same order in all versions: merges what their change records say about which write
+ * last moved each element. `orders` has each version's cursor at the list's order. Undefined if no version has recorded
+ * a move.
  */
 export function movesOfEqual(orders: readonly Cursor[]): Provenance | undefined {
   const all = orders.map(movesAt);

@@ -56,9 +56,10 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
 }
 
 /**
- * Chooses the position of an element that the versions have in different places. A position is out of date if a version
- * has seen it and has the element elsewhere. Among the others, the one with the most movement wins, and then the lowest
- * identity, so every merge makes the same choice.
+ * Chooses the position of a list element that the versions have in different places. A position loses if another
+ * version has seen it and has the element elsewhere, because that version has moved it since. Among the others, the
+ * position that was reached by more moves wins (see {@link weightOf}). The lowest identity breaks a tie, so every merge
+ * makes the same choice.
  */
 function lastPlaceOf(all: readonly Placed[], versions: readonly VersionSequence[]): Placed {
   const isLeft = ({ item, id }: Placed): boolean =>

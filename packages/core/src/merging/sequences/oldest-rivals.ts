@@ -29,8 +29,9 @@ export function withOldestJoined(
   if (rivals.length <= RIVALS_MAX) return rivals;
   const oldest = rivals.slice(0, 1 - RIVALS_MAX);
   const others = rivals.slice(1 - RIVALS_MAX);
-  // This write has given new identities to some items, and has numbered them from 0 in each rival. Number them again,
-  // so that those of two rivals cannot collide.
+  // Items that had no matching identity have got a new one: this write's dot, and an index that starts at 0 in each
+  // rival (rivals.ts). The combined value has items from several rivals, so it numbers them again, or two could have
+  // the same identity.
   let index = 0;
   const renumbered = (item: Item): Item => (sameMarks(item.born, OWN) ? { ...item, index: index++ } : item);
   const joinedAt = (place: number): readonly Item[] => {
@@ -41,14 +42,15 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  // No writer wrote the combined value. It gets the oldest rival's timestamp, so that a merge prefers to show any other
-  // value.
+  // The combined value was not written by any user, so readers should not be shown it. They get the newest conflicting
+  // value, so the combined one takes the timestamp of the oldest rival.
   return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 
 /**
- * Adds the words or fields of `item` to `items`, without adding an item. They go into the item that has the same
- * identity, or else into the last one.
+ * Helps to combine two conflicting values into one. `item` is a line or an element of one of them, and `items` is what
+ * the other has at that position. The words or fields of `item` that are missing there are added to the item with the
+ * same identity, or else to the last one. The number of items stays the same.
  */
 function withItem(items: readonly Item[], item: Item, kind: SequenceKind): readonly Item[] {
   if (items.some(({ key }) => key === item.key)) return items;

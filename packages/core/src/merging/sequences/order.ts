@@ -15,8 +15,9 @@ import { idOf, type Item, type Sequence, type VersionSequence } from "./sequence
  * moved elements, so that an item inserted next to such an element stays where it was inserted.
  */
 export function orderOf(versions: readonly VersionSequence[]): readonly string[] {
-  // Where the orders disagree, the first one wins. They can disagree if a version reordered the list while its elements
-  // still had ids, so the versions with such an unseen reordering go first.
+  // The versions' orders are merged one after another, and where they disagree, the first wins. They can disagree if a
+  // version has reordered the list while it was still merged by ids (`reordered`). If another version has not seen that
+  // reordering, it is the newer order, so such versions go first.
   const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
   const ahead = versions.filter(isAhead);
   const others = versions.filter((each) => !isAhead(each));
@@ -43,11 +44,13 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
   const orders = byId.map((items) => [...items.keys()]);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  // The newest version goes first, so that the conflicting value which readers are shown keeps the order in which it
-  // was written.
+  // First merge the order of the items that all versions have, or that are in conflict. Where the versions disagree,
+  // the first wins, so start with the newest. That is the conflicting value which readers are shown, and it should keep
+  // the order in which it was written.
   const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
-  // Add to a version's order the conflicting items of other versions, next to its own disputed items. Its insertions
-  // then cannot land between them.
+  // Extends one version's order (`ids`) by the items that other conflicting values have in the same disputes. They go
+  // directly next to the version's own disputed items. An item that the version has inserted then cannot land in the
+  // middle of a dispute.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();
     let before: string[] = [];

@@ -45,9 +45,13 @@ function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandid
 }
 
 /**
- * Drops the conflicting values that add nothing: those whose differences from `shown` are all found in the values that
- * are kept. If concurrent writes give the items of a conflict different identities, each write stores all its values
- * again. Without this step, their number would double with each such race.
+ * Drops the conflicting values of a list or a text that add nothing. Each rival differs from `shown`, the value that
+ * the writer saw, by items that it has or lacks. A rival is dropped if each of its differences is also found in one
+ * that is kept.
+ *
+ * This bounds the number of values. If concurrent writes give the items of a conflict different identities, a merge
+ * cannot tell that they have stored the same values, and keeps those of both. Their number would double with each such
+ * race.
  */
 function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): MarkedCandidate[] {
   const keysIn = ({ value }: MarkedCandidate): Set<string> => new Set(keysOfItems(contentsOf(value)));
@@ -67,14 +71,16 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
 }
 
 /**
- * Returns the items of `shown` and of each rival, with the same identities for the items that they all share. The
- * remaining items are marked as disputed. A rival that came out of the same merge has matching identities already. Any
- * other is matched by content.
+ * Lines up the conflicting values of a list or a text: `shown`, which the writer saw, and its rivals. Returns the items
+ * of each, in which those that all values share have the same identity, and the rest are marked as disputed. A rival
+ * that one item-by-item merge has produced together with `shown` has matching identities already. Any other is matched
+ * with `shown` by a diff of their contents.
  */
 function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
   const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  // Keep the identities of `shown`, unless a rival from a different merge has identities that look comparable with
-  // them. A later edit of that rival could then confuse its own identities with those that it gets here.
+  // The rivals get the item identities of `shown`. But `shown` gets fresh ones first if a rival that is matched by
+  // content has a provenance that seems to have begun with the same value. A concurrent edit of that rival still uses
+  // the rival's old identities, and a merge would wrongly match those with the ones given here.
   const isKept =
     own !== undefined &&
     others.every(

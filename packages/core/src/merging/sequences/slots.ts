@@ -30,10 +30,14 @@ export interface Slot {
   /** The merged item, which is only meaningful if `isDisputed` is false. Undefined if the item was removed. */
   item: Item | undefined;
   /**
-   * The indexes of the versions whose state of this item (its content, or its removal) no other version has superseded.
+   * The indexes of the versions that have a say about this item. A version is left out if another has seen its content
+   * of the item and has since changed or removed it, or if it has never seen the item.
    */
   standing: readonly number[];
-  /** Whether the item is in conflict, because the versions in `standing` disagree about it. */
+  /**
+   * Whether the item is in conflict: concurrent writes have given it different contents, or one has removed it and
+   * another has changed it.
+   */
   isDisputed: boolean;
 }
 
@@ -45,12 +49,13 @@ interface Held {
 }
 
 /**
- * Whether the item identities of two versions can be compared. The items that were there when the tracking began are
- * identified by their index at that time, so both versions must have begun with the same value.
+ * Whether the provenances of two versions identify their items in the same way, so that the versions can be merged item
+ * by item. The items that a list already had when its provenance began are identified only by their index at that time.
+ * So both provenances must have begun with the same value.
  */
 export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
-  // A list that began empty has no such items, so it does not matter when it began. The index of the end marker is the
-  // length at that time.
+  // If both provenances began with an empty list, every item is identified by the write that inserted it, so it does
+  // not matter when they began. The extra item that marks the end has the list's length at that time as its index.
   if ([a, b].every(({ revision, items }) => revision === 2 && items.at(-1)?.index === 0)) return true;
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
@@ -129,15 +134,16 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
 }
 
 /**
- * Avoids a conflict between forms of an item that differ only in the defaults that a client's schema has added
- * (write/derived.ts). That is the case if all versions have seen each other's changes of the item. Then the oldest form
- * that has the fields of all others wins. Otherwise `standing` is returned unchanged.
+ * Avoids a conflict between contents of one list element that differ only in the default fields that a client's schema
+ * has added (write/derived.ts). Adding defaults is not recorded as a change, so this is the case if the contents in
+ * `standing` differ although their versions have seen each other's changes of the element. The oldest content that has
+ * the fields of all others then wins. Otherwise `standing` is returned unchanged.
  */
 function withOneDerivation(standing: readonly Held[]): readonly Held[] {
   const key = standing[0]?.item.key;
   if (standing.every(({ item }) => item.key === key)) return standing;
-  // If aligning.ts has matched these items, it went by their ids. They may then be two different elements with the same
-  // id, and neither may be dropped.
+  // If `since` is `OWN`, the versions' provenances were not comparable, and aligning.ts has matched their elements by
+  // an id field. Two differing contents may then be two different elements with the same id, so neither may be dropped.
   if (standing[0]?.version.since === OWN) return standing;
   const isSeenByAll = ({ item, version }: Held): boolean =>
     item.disputed.length === 0 && standing.every((other) => coversAll(other.version.clock, marksOf(item, version)));

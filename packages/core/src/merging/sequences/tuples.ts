@@ -12,8 +12,8 @@ import { isJsonNumber } from "../values/json.js";
 import { keysOfItems, type Content, type Item } from "./sequence.js";
 
 /**
- * Limits the comparisons in the search for a shift. In a long list of equal numbers, it would otherwise take quadratic
- * time.
+ * Limits the comparisons that {@link shiftOf} makes to find by how many positions the numbers of a list have moved. In
+ * a long list of equal numbers, that search would otherwise take quadratic time.
  */
 const STEPS_MAX = 1_000_000;
 
@@ -21,8 +21,8 @@ const STEPS_MAX = 1_000_000;
 const TUPLE_MAX = 4;
 
 /**
- * The items of a list before a write. `born`, the write that inserted an item, is missing if the list's history is not
- * known.
+ * The elements of a list before a write changes it. Each may have `born`, the write that inserted it, which is missing
+ * if the list has no provenance.
  */
 type Old = readonly (Content & Partial<Pick<Item, "born">>)[];
 
@@ -38,8 +38,9 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   if (!areEquallyManyNumbers(old, next)) return 0;
   const length = old.length - 1;
   const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
-  // A list that has had numbers inserted before is a series, and not a tuple. In any other list, a shift must match
-  // more numbers than comparing them index by index does.
+  // A list into which earlier writes have inserted numbers is a series, such as recent readings, and not a tuple, such
+  // as a point. Any other list counts as a sliding window only if shifting it leaves more numbers unchanged than
+  // comparing it index by index does.
   const isSeries = old.some(({ born }) => born?.length);
   if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
   const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);

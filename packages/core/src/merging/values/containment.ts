@@ -37,8 +37,9 @@ export function hasChangesOfRival(values: Values, rules: RulesAt): boolean {
 }
 
 /**
- * Whether the written text contains the changes of the rival text. It does if it has every word that the rival has
- * added to the ancestor. If the rival has added no word, the stricter {@link hasEveryChange} decides.
+ * Whether a newly written text contains the changes of a conflicting text (the rival). The arguments are their common
+ * ancestor, the rival and the written text. It does if it has every word that the rival has added to the ancestor. If
+ * the rival has added no word, {@link hasEveryChange} decides, which also compares removals and punctuation.
  */
 function hasWords(...texts: Texts): boolean {
   const [old, theirs, ours] = tokensOf(texts, WORDS);

@@ -20,8 +20,8 @@ export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonl
  */
 const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
 /**
- * A quick test before `ODD_NUMBER`: a number that parsing would change matches one of these three patterns, which V8
- * searches several times as fast.
+ * A number that `JSON.parse` would change, such as `1.50`, matches one of these three simple patterns. V8 searches for
+ * them several times as fast as for the exact pattern `ODD_NUMBER`, which so runs only if one of them matches.
  */
 const MINUS_ZERO = /-0(?![\w"])/;
 const FRACTION = /\d[.eE]/;
@@ -198,7 +198,10 @@ export function printJsonWithin(charsMax: number, value: Json, like = ""): strin
   return add(like.startsWith("\ufeff") ? "\ufeff" : "") && printAll() && add(end) ? pieces.join("") : undefined;
 }
 
-/** Whether the value has a number that `JSON.stringify` cannot write. */
+/**
+ * Whether the value contains a {@link JsonNumber}, a number that is kept as text so as not to round it.
+ * `JSON.stringify` cannot print those.
+ */
 function hasDigits(value: Json): boolean {
   if (typeof value !== "object" || value === null) return false;
   if (value instanceof JsonNumber) return true;

@@ -7,7 +7,10 @@ import { nameOfStep } from "./paths.js";
 
 /** The index of a list's elements by one of their fields, such as `sku`. */
 interface Column {
-  /** The positions of the elements whose value in this field is new or has changed, and is not indexed yet. */
+  /**
+   * The positions in the list of the elements that must be indexed again before the next lookup, because the indexed
+   * field is new or may have changed.
+   */
   readonly unread: Set<number>;
   readonly names: Map<number, string>;
   /**
@@ -30,7 +33,10 @@ export class ListIndex {
     }
   }
 
-  /** Notes that the member `by` of the object at this position may have a new value. */
+  /**
+   * Tells the index that a patch may have changed the field `by` of the list element at position `at`. The element is
+   * indexed again at the next lookup by that field.
+   */
   changed(at: number, by: string): void {
     const column = this.#columns.get(by) ?? { unread: new Set(), names: new Map(), places: new Map() };
     this.#columns.set(by, column);

@@ -116,7 +116,8 @@ export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: strin
     if (rule === needed) continue;
     if (isWholeRule(rule))
       return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, but the rule "whole" covers that path: set the value instead, or remove that rule`;
-    // The advice says "add", because all rules are one setting, and setting only this rule would delete the others.
+    // The message tells the user to add this rule to the bucket's existing ones. All merge rules are one setting, so
+    // setting it to only this rule would delete the others.
     const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
     const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;
     return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: ${advice}`;
@@ -239,9 +240,9 @@ function depthOf(value: Json): number {
 }
 
 /**
- * How often one patch may process the same set, or the same ID that is a list or an object, in full. Only a patch that
- * reaches one place through many different paths exceeds this limit. Without it, such a patch would take quadratic
- * time.
+ * Limits the time for a patch. Adding to a set or removing from it reads the whole set, and finding a list element by
+ * an ID that is itself a list or an object reads that whole ID. One patch may do so this many times for the same set or
+ * ID. Only a patch that names one place by many different paths exceeds the limit, and it would take quadratic time.
  */
 const READS_MAX = 16;
 
@@ -294,8 +295,9 @@ class Draft {
   }
 
   /**
-   * Counts that the patch has processed the list or object `part` in full, and rejects the patch if that happens too
-   * often. `next` is the value that replaces `part`, and it inherits the count.
+   * Counts that an operation of the patch has read all of the list or object `part`, as adding to a set does. The patch
+   * is rejected if that happens more than `READS_MAX` times, because it would take quadratic time. `next` is the value
+   * that replaces `part`, and inherits the count.
    */
   #noteRead(part: Json | undefined, next: Json | undefined): void {
     if (!isJsonList(next) && !isJsonObject(next)) return;

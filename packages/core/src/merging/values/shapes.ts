@@ -147,8 +147,9 @@ export function unmoved(known: readonly string[], list: readonly string[]): read
     readonly before: Run | undefined;
   }
   /**
-   * `runs[i]` is an increasing subsequence of length `i + 1`: of those found so far, the one that ends earliest in
-   * `known`.
+   * This is the usual search for a longest increasing subsequence. `runs[i]` is a subsequence of `i + 1` keys of `list`
+   * that are in the same order in `known`. Of all those found so far, it is the one whose last key comes earliest in
+   * `known`, and which so is easiest to extend.
    */
   const runs: Run[] = [];
   for (const key of list) {

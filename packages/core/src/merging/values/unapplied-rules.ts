@@ -82,8 +82,9 @@ function placeIn({ names }: Declared, depth: number): string {
 }
 
 /**
- * Whether a rule is satisfied even inside a value that is merged as a whole. There, different changes are always a
- * conflict, which is all that `ask` and `whole` demand.
+ * Whether a merge rule needs no warning although its path is inside a value that is merged as a whole, where rules are
+ * not applied. The rules `ask` and `whole` only demand that concurrent changes are reported as a conflict, and inside
+ * such a value they always are.
  */
 function holdsInsideOneValue(rule: MergeRule): boolean {
   return rule === "ask" || rule === "whole";
@@ -108,7 +109,8 @@ function lacksIds(place: string, rule: PathRule | undefined): string {
  */
 function indexProblem(declared: Declared, value: Json, depth: number): string | false {
   const isNamed = isJsonList(value) && value.length > 0 && declared.names[depth] !== "*";
-  // If the path has a * further up, it may be meant for other values that this * matches, which are objects.
+  // If the rule's path has a * further up, the rule may be meant for the objects that this * matches, and reach an
+  // array only by accident. So in that case, warn only if the next name looks like an array index or an element's ID.
   const isMeant = !declared.names.slice(0, depth).includes("*") || /^\d+$|=/.test(declared.names[depth] as string);
   return isNamed && isMeant && `${placeIn(declared, depth)} is an array, whose elements only * can name; use * there`;
 }
@@ -122,8 +124,9 @@ function valueProblem(declared: Declared, value: Json, all: readonly Declared[])
   const { rule, names } = declared;
   const place = placeIn(declared, names.length);
   const needs = (kind: string): string | false =>
-    // A final * may also match fields that the rule is not meant for, such as the title in a map of counters. So such a
-    // rule is reported only if the value looks like a counter in the wrong form.
+    // A rule whose path ends in * may also match fields that it is not meant for, such as the title in a map of
+    // counters. So a value of the wrong type is reported there only under the rule `sum`, and only if it looks like a
+    // counter in the wrong form, such as a number in quotes.
     (names.at(-1) !== "*" ||
       (rule === "sum" &&
         hidesNumber(

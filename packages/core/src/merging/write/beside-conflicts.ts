@@ -39,8 +39,9 @@ export interface BesideOptions extends RecordOptions, Meaning {
    */
   readonly encode?: (value: Json) => Uint8Array;
   /**
-   * Set if the client is from an older release, whose merge may have shown it a different value. The written value is
-   * then compared with what that release showed.
+   * Set if the writer's client is from an older release. A client merges siblings itself, and an older one may have
+   * shown its user a different value than this node's merge gives. The write's changes are then found by comparing the
+   * written value with what that release shows.
    */
   readonly olderRelease?: OlderRelease | undefined;
 }
@@ -84,8 +85,9 @@ export function besideConflicts(
   const waiting = new Map<CarriedConflict, CarriedConflict>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
-    // The list that the writer was shown also has elements that only other versions have, so it is not equal to the
-    // newest conflicting order. If the writer has moved nothing, treat the order as unchanged.
+    // For a conflict about a list's order, the writer was shown the merged list, `drafted`. That also has the elements
+    // which only other versions have, so it differs from the newest conflicting order even without a move. If the
+    // writer has kept the order of `drafted`, treat the conflicting order as unchanged.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
@@ -103,8 +105,9 @@ export function besideConflicts(
 
   const losers = choicesFor(waiting).map((pick) => {
     const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
-    // With a record, this version leaves out the write's changes, and a merge adds them. Without records it must
-    // include them, because every difference between versions would be a conflict.
+    // This additional version holds other conflicting values. With change records, it leaves out the write's changes,
+    // which a merge takes from the write's last version. Without change records it must include them, because every
+    // difference between the versions would be a conflict.
     const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
     const version = { value: encode(value), contentType: written.contentType };
     const [writer, ...more] = new Set(
@@ -155,7 +158,8 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
       const question = waiting.get(asked);
       if (question === undefined) return undefined;
       const { candidates } = question;
-      // Only the write's last version may contain its edit, so the other versions use the value from before the edit.
+      // If the write has edited the conflicting value that it was shown, only its last version may contain that edit.
+      // So the list from which the additional versions pick has that value as it was before the edit.
       const before = candidates.at(-1)?.edited
         ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
         : candidates;

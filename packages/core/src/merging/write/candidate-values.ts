@@ -63,10 +63,10 @@ export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json 
 }
 
 /**
- * Combines the conflicts inside the elements of a list into one conflict about the whole list. Its newest value has the
- * newest value of each inner conflict, its second newest has the second newest of each, and so on. All have the order
- * that readers are shown, because a list without ids has no conflicts about its order. Undefined if no element has a
- * conflict.
+ * For a list whose ids stop being unique: combines the conflicts inside its elements into one conflict about the whole
+ * list. The newest conflicting list has the newest value of each inner conflict, the second newest has the second
+ * newest of each, and so on. All have their elements in the order that readers are shown, because a list without ids
+ * cannot have a conflict about its order. Undefined if no element has a conflict.
  */
 function questionOfList(trail: Trail, draft: Cursor): CarriedConflict | undefined {
   const { shape, children } = draft.node as ChangeNode & { readonly shape: Shape };

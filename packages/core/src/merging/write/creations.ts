@@ -21,17 +21,21 @@ import { stepTo, takeApart } from "../values/shapes.js";
 export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "hasNoContext" | "changes">;
 
 /**
- * At most this many new lists in one write get identities for their elements, because each later write has to copy
- * those entries. If two writers concurrently create one of the further lists, that is a conflict.
+ * A list that a write creates gets a provenance, so that it can be merged with a list that another writer has
+ * concurrently created at the same path. At most this many lists in one write do, because each later write has to copy
+ * those provenances. For any further list, a concurrent creation is a conflict.
  */
 const LISTS_MAX = 32;
-/** The elements of a new list with ids are searched for nested lists only if there are at most this many. */
+/**
+ * Lists nested in the elements of a newly created list with ids get a provenance too, so that concurrent creations of
+ * them merge. That is done only if the outer list has at most this many elements.
+ */
 const ELEMENTS_MAX = 8;
 
 /**
- * Adds tallies for the counters in a newly created value to `node`, the record of its creation. After a put without a
- * read, one tally says that all counters were overwritten. Otherwise each counter gets an entry with a receipt, so that
- * a retried creation is counted once.
+ * Adds tallies for the counters in a newly created `value` to `node`, the value's node in the change record. For a put
+ * without a read, one tally says that the put has overwritten all counters. For any other write, each counter is
+ * recorded as an increment from 0, with a receipt, so that it counts only once if the write is retried.
  */
 export function withCounters(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;
@@ -103,17 +107,19 @@ function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Coun
 }
 
 /**
- * The `Origin.name` for the elements of a new list, or 0 for none. For a put without a context, it is a hash of the
- * list, so a merge treats puts of equal lists as attempts of one write. Two sites can then store the same defaults and
- * edit them, without duplicating the elements.
+ * The base for the tags of a new list's elements (`Origin.name`), or 0 for the default. A merge keeps elements with the
+ * same tag only once, as it does for a retried insertion.
+ *
+ * For a put without a context, the base is a hash of the list, so concurrent puts of equal lists give one list. Two
+ * sites can then each store the same defaults and edit them, without duplicating the elements.
  */
 function nameOf(list: readonly Json[], { hasNoContext, changes }: Counting): number {
   return hasNoContext === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;
 }
 
 /**
- * If the write is a put without a read, and there may be counters at or below this path: the tally which says that the
- * put has overwritten them.
+ * A put without a read overwrites counters, instead of adding to them. For such a write, this returns a tally which
+ * says so, if the bucket's rules allow for counters at or below this path. Otherwise it returns undefined.
  */
 export function assignedBy({ rules }: Trail, { isBlind }: Counting): Tally | undefined {
   return isBlind === true && rules.has("sum") ? assignedTally(OWN, OWN_STAMP) : undefined;

@@ -40,8 +40,8 @@ import type { MergeRules } from "../values/rules.js";
 import { isKeyed, putTogether, stepTo, takeApart, type Parts } from "../values/shapes.js";
 
 /**
- * {@link startAmong} is skipped if the key has more concurrent versions than this, because it would make each write too
- * slow.
+ * {@link startAmong} searches the key's concurrent versions to guess which of a schema's defaults a writer was shown.
+ * It gives up if there are more versions than this, because each write would take too long.
  */
 const VERSIONS_MAX = 32;
 
@@ -51,9 +51,11 @@ interface Origin {
   readonly since: Marks;
   readonly stamp: number;
   /**
-   * Whether the schema has added the value, has added fields to the stored one, or has converted it. Only a `converted`
-   * value conflicts with a concurrent change of the stored one, because the rest of the document may depend on its new
-   * form.
+   * What the client's schema has done at this path:
+   * - `new`: it has added the value, such as a default.
+   * - `extended`: it has only added fields to the stored value.
+   * - `converted`: it has changed the stored value in another way. Only this kind conflicts with a concurrent change of
+   *   the stored value, because the rest of the document may depend on the new form.
    */
   readonly kind: "new" | "extended" | "converted";
 }
@@ -79,8 +81,9 @@ export function recordedFromStart(
   [stored, shown]: Start,
   record: (start: Cursor) => ChangeNode | undefined,
 ): ChangeNode | undefined {
-  // The request does not say which old field became which new one. So a first pass collects all removed or converted
-  // fields, and each derived field counts as made from all of them.
+  // Each field that the schema has computed must name the writes from whose data it was made. The request does not say
+  // which old field became which new one. So a first pass collects the last writes of all fields that the schema has
+  // removed or converted, and each computed field names all of them.
   const trial = new Derivation([]);
   trial.applied(trail, old, stored, shown);
   const derivation = new Derivation(unionOf(trial.sources));
@@ -89,10 +92,14 @@ export function recordedFromStart(
 }
 
 class Derivation {
-  /** Collects the last changes of the stored paths that the schema has removed or converted. */
+  /**
+   * For each stored path that the client's schema has removed or converted, the dots of its last changes. The schema
+   * may have computed new fields from the data of those writes.
+   */
   readonly sources: Marks[] = [];
   /**
-   * Maps the temporary entry of each derived value to the entry that is stored if the writer does not change that path.
+   * While the write is being recorded, each value that the schema has computed has a temporary entry, as if it had been
+   * stored before. This maps that entry to the final one, which replaces it if the writer has left the value unchanged.
    */
   readonly #ifUnchanged = new Map<PathEntry, PathEntry>();
   /** The paths that the stored value has, and that the schema has removed. */
@@ -149,7 +156,11 @@ class Derivation {
     return new Cursor(putTogether(shape, [...values]), parts, at.above);
   }
 
-  /** The cursor for a path at which the schema has added, removed or converted the value. */
+  /**
+   * Handles a path whose value the client's schema has added, removed or converted as a whole. Returns a cursor with
+   * `shown`, the value that the writer saw there, and with record entries for it. The write is then compared with that
+   * cursor. For a removed path the cursor stays as it is, so the write is recorded as removing it.
+   */
   #replaced(trail: Trail, at: Cursor, shown: Json | undefined, hasNewIds: boolean): Cursor {
     const { value: stored, stamp } = at;
     if (stored !== undefined) this.sources.push(at.marks);
@@ -160,8 +171,9 @@ class Derivation {
     const isNew = stored === undefined && at.node === undefined;
     const kind = isNew ? "new" : stored !== undefined && isExtensionOf(shown, stored) ? "extended" : "converted";
     const node = this.#derived(trail, shown, { since: unionOf([this.since, at.marks]), stamp, kind });
-    // If the schema has given ids to a list's elements, the entry must show that even if it has converted the list too.
-    // A merge needs it to notice that two writers have assigned different ids.
+    // A converted value is normally recorded as the writer's own change. But if the schema has given ids to a list's
+    // elements, the entry must still show that a schema was at work. A merge needs that to notice that two writers'
+    // schemas have given the same elements different ids.
     if (hasNewIds && kind === "converted") this.#ifUnchanged.set(node.entry as PathEntry, derivationEntry(OWN));
     return new Cursor(shown, node, at.above, at.isWhole);
   }
@@ -187,8 +199,9 @@ class Derivation {
   }
 
   /**
-   * Creates the record node for a value that a schema has derived. The counters, lists and texts inside it get entries
-   * of their own, so that they can be merged with another writer's edits of the same derived value.
+   * Creates the change record's node for a default or a migrated field that the client's schema has computed. The
+   * counters, lists and texts inside it get entries of their own. That way, if two writers edit the same computed
+   * value, their edits can be merged.
    */
   #derived(trail: Trail, value: Json, of: Origin): ChangeNode {
     const { since, stamp, kind } = of;
@@ -197,7 +210,8 @@ class Derivation {
     const isSequence = apart === undefined && sequenceKind(value, rule) !== undefined;
     const entry = {
       ...boundOf(since, since, stamp),
-      // A tally without totals says that the value has not changed since the writes in `base`.
+      // A new value or a counter gets a tally without totals. It says that nothing was added to the value since the
+      // writes in `base`, from whose data the schema has computed it.
       tally: kind === "new" || (rule === "sum" && isCountable(value)) ? { base: since, totals: [] } : undefined,
       provenance: isSequence ? provenanceOf(firstSequence(contentsOf(value), since, false)) : undefined,
     };
@@ -215,7 +229,8 @@ class Derivation {
       const isNeeded = child.children ?? child.entry?.provenance ?? below.rules.rule === "sum";
       if (isNeeded !== false) children.set(below.token, child);
     }
-    // Record that adding ids has moved no element, so that the moves of concurrent writers can still be merged.
+    // The schema has changed a list whose elements now have ids. Record that this has moved no element, so that the
+    // moves of concurrent writers can still be merged.
     if (kind !== "new" && apart !== undefined && isKeyed(apart.shape))
       children.set(ORDER, leafOf({ ...boundOf(since, NO_MARKS, stamp), provenance: movesFrom(since, []) }));
     return children.size === 0

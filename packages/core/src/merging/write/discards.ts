@@ -29,8 +29,8 @@ export interface Replacing {
   /** The versions that the writer had read, as far as they are known. */
   readonly read: readonly MergeVersion[];
   /**
-   * Set if the value was in conflict with a delete, and this write lets the delete win. The whole value then counts as
-   * a discarded conflicting value.
+   * Set if the document was in conflict with a concurrent delete, and this write resolves that in favor of the delete.
+   * The whole document then counts as a discarded conflicting value, which the key's history keeps.
    */
   readonly losesWhole: boolean;
   readonly rules: MergeRules;
@@ -53,8 +53,9 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
     const open = new Map(withoutDeletes(after?.questions ?? []).map((question) => [question.path, question]));
-    // Find the conflicts that may have lost something. Counting candidates is not enough: a new one may have replaced
-    // the lost one, and a list or a text may have lost some items while its candidate remains.
+    // Find the conflicts from before the write that may have lost a value, by comparing the values' timestamps before
+    // and after. Counting the values is not enough, because a new one may have replaced the lost one. A conflict about
+    // a list or a text is always included: a value may remain, and still have lost some of its items.
     const shrunk = questions.filter(({ path, candidates }) => {
       const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
       return candidates.some(({ stamp, value }) => !stamps.has(stamp) || hasItems(value));
@@ -89,8 +90,9 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
       for (const { value, stamp, versions, writer } of lost.toReversed()) {
         const bytes = value === undefined ? undefined : bytesOf(value);
         room -= (bytes?.length ?? 0) + path.length + place.length;
-        // Fall back on a version's writer only if that version was written when the value was set. A later one may come
-        // from another client, which has only stored the value again.
+        // If the conflicting value does not name its writer, take the writer of a version that holds it, but only if
+        // that version was written at the time when the value was set. A later version may come from another client,
+        // which has only stored the value again.
         const holder = versions.map((at) => input.before[at]).find((version) => version?.stamp === stamp);
         discards.push({ path, place, value: bytes, around, stamp, writer: writer ?? holder?.origin?.writer });
       }
@@ -122,7 +124,10 @@ function wholeOf(value: Json, versions: readonly MergeVersion[]): OpenPath {
   return { path: "", steps: [], kind: "conflict", ancestor: undefined, candidates };
 }
 
-/** Whether the value has several lines, or is a list without ids. */
+/**
+ * Whether a conflict about this value is handled item by item, so that a write may discard only a part of it. That is
+ * so for a string with several lines, and for a list without ids.
+ */
 function hasItems(value: Json | undefined): boolean {
   return isJsonList(value)
     ? takeApart([value], undefined) === undefined
@@ -174,8 +179,8 @@ class Finder {
   }
 
   /**
-   * Finds the outermost object or list on the way to this place that the document lacks, and returns the number of
-   * steps to it. Undefined if the document has all of them.
+   * Finds the outermost of the objects and lists around this place that `document` does not have, because a write has
+   * removed it. Returns the number of path steps from the root to it, or undefined if the document has all of them.
    */
   depthLacking(document: Json | undefined, { steps, order }: Place): number | undefined {
     const way = order === undefined ? steps : [...steps, { id: null }];
@@ -230,7 +235,8 @@ export const RESTORE_DISCARD: Computation<Restoring, Restored> = {
       if (order && at === steps.length) return applyAnswers(old ?? [], [{ steps: [], order, value }]);
       const child = valueAt(old, [step]);
       if (child === undefined && value === undefined) return old;
-      // An attribute of a table's item has exactly one type, so a restored value of another type replaces it.
+      // In a DynamoDB item, an attribute is an object whose only member names its type, such as `{ "N": "5" }` (the
+      // rule `typed`). A restored value of another type must replace that object, and not become a second member of it.
       const isKept = canTake(old, step) && (child !== undefined || rulesAt.rule !== "typed");
       const parent = isKept ? old : typeof step === "string" ? {} : [];
       const part = into(child, at + 1, rulesAt.below(step));

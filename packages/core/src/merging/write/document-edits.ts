@@ -67,8 +67,8 @@ type Versions = Outcome<NewVersion[]>;
 type Written = Pick<Sibling, "value" | "contentType">;
 
 /**
- * The versions on which a write builds. `replaces` is the causal context for the write, which by default covers all
- * known versions of the key.
+ * The versions whose merged value a write edits, and against which its changes are recorded. `replaces` is the causal
+ * context with which the write is stored. If it is missing, the write replaces all known versions of the key.
  */
 interface Base {
   readonly versions: readonly Sibling[];
@@ -132,8 +132,9 @@ function hasLost({ argument, versions, seen, attempt }: Input): boolean {
 }
 
 /**
- * For the retry of a put that was already applied, and that came with the document it had edited (`base`): whether the
- * first attempt may have stored a merge with other changes, instead of the value that was sent.
+ * For the retry of a put whose first attempt has taken effect: whether that attempt may have stored something else than
+ * the value that was sent. That can happen if the put came with the document that its writer had edited (`base`),
+ * because the node then merges the edit with other writers' changes.
  */
 function wasMergedIntoAnother({ argument, versions, seen }: Input): boolean {
   const { action, base, value } = argument;
@@ -174,8 +175,9 @@ class Editor {
     if (tooLarge !== undefined) return tooLarge;
 
     const written = { value, contentType };
-    // A put that is not based on a value overwrites the counters and the expiry. It is based on a value if its read
-    // found one, or if it names an initial one as `base`. A `base` of `null` does not count as a value.
+    // A put is blind if its value is not an edit of an earlier one. It then overwrites the document's counters and its
+    // expiry, instead of adding to them and keeping it. A put is an edit if its read found a value, or if it sends the
+    // default from which it started as `base`. A `base` of `null` does not count.
     const first = edited?.value ?? undefined;
     const isBlind =
       seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context) && first === undefined);
@@ -274,8 +276,9 @@ class Editor {
         );
       answers.push({ ...question, value });
     }
-    // Readers are not shown an element whose newest conflicting value is its removal. The merge's draft still has it,
-    // so start from the draft: if the resolution keeps the element, it stays in its position.
+    // If the newest value of a conflict is the removal of an element, readers are not shown that element. A resolution
+    // that keeps it must put it back in its old position. So start from the merge's `draft`, which still has all such
+    // elements, and remove again those that the caller has not resolved.
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
@@ -388,11 +391,12 @@ class Editor {
   }
 
   /**
-   * New versions that merge the key's present ones, to be stored together with a write that has not seen them all.
-   * Usually there are none. They are made in two cases:
+   * Sometimes a write that has not seen all of the key's versions must first merge them. This returns the merged
+   * versions, which are stored together with the write. Usually there are none. They are made in two cases:
    * - The key has too many siblings, or too large ones, and a merge would reduce them.
-   * - The write's `read` is no longer known, and the document has conflicts. The write then cannot keep the conflicting
-   *   values that it replaces, so they are stored again under new dots, which its context does not cover (I622).
+   * - The document has conflicts, and the node no longer has the versions that the writer had read (`read` is
+   *   undefined). The write then cannot keep the conflicts open, and would discard the conflicting values that its
+   *   context covers. So those are stored again under new dots, which its context does not cover (I622).
    */
   #mergedBefore(read: Base | undefined): NewVersion[] {
     const { versions, seen, argument } = this.input;
@@ -404,7 +408,8 @@ class Editor {
     const isInTheWay = read === undefined && replaced > 0;
     const shown = values.length > 1 && (isCrowded || isInTheWay) ? this.#show(versions) : undefined;
     if (shown === undefined) return [];
-    // Each conflicting value needs a version of its own, so a merge may not reduce the number of versions.
+    // A merge stores one version for each value of a conflict that stays open. So it is worth doing only if each
+    // conflict has clearly fewer values than the key has versions now.
     const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
     if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
@@ -412,8 +417,9 @@ class Editor {
   }
 
   /**
-   * The writer's default value (`initial`), parsed, if `base` has no value. The write is then recorded as an edit of
-   * that default (I926).
+   * If the versions that the write edits (`base`) have no value, this parses the default document with which the writer
+   * has started (`initial`). The write is then recorded as an edit of that default (I926). The result is undefined if
+   * there is a value, or no default.
    */
   #initialFor(base: Base | undefined): Outcome<Pick<ShownDocument, "value" | "bytes" | "contentType"> | undefined> {
     const { initial: bytes } = this.input.argument;
@@ -428,8 +434,9 @@ class Editor {
   #seenBase(): Base | undefined {
     const { seen, versions } = this.input;
     const { text } = this.#options;
-    // The response to a retried write may have a context that covers only one version, and so only one value of an open
-    // conflict. An edit that is based on that version alone would look like a resolution, so it is not used as a base.
+    // An open conflict is stored as several versions, one for each conflicting value. The response to a retried write
+    // may have a context that covers only one of them. An edit recorded against that version alone would look like a
+    // resolution of the conflict. So return undefined in that case, and the caller tries `#baseWithRivals`.
     const read = valuesOf(seen?.versions ?? []);
     const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
     if (areCarried(others, text) && areCarried(read, text)) return undefined;
@@ -437,10 +444,12 @@ class Editor {
   }
 
   /**
-   * Finds the base for a write whose context covers only one of the versions of an open conflict, as that from a
-   * retried write may. It adds the versions that hold the other conflicting values. They count as read only if all
-   * together merge to exactly the value that the writer has. Otherwise something that the writer never saw could be
-   * recorded as removed.
+   * Finds the versions against which to record a write whose context covers only one version of an open conflict. The
+   * response to a retried write may have such a context. This adds the versions that hold the other conflicting values,
+   * as if the writer had read them too.
+   *
+   * That is done only if all of them together merge to exactly the value that the writer has. Otherwise something that
+   * the writer never saw could be recorded as removed.
    */
   #baseWithRivals(): Base | undefined {
     const { seen, versions } = this.input;
@@ -448,8 +457,8 @@ class Editor {
     if (seen?.versions === undefined || own === undefined) return undefined;
     const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
       !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
-    // Also search the versions that the client has sent along, because later writes may have replaced them on this
-    // node.
+    // Look for the versions with the other conflicting values among the key's present ones, and among those that the
+    // client has sent with its request. Later writes may have replaced them on this node.
     const known = new Map([...(seen.sent ?? []), ...versions].map((each) => [formatDot(each.dot), each]));
     const rivals = valuesOf([...known.values()]).filter(
       (each) => isOfSameRead(each) && areCarried([each], this.#options.text),
@@ -497,8 +506,9 @@ class Editor {
     const { versions } = base;
     const isRaced = base.endsDeletes !== true && racedAmong(versions).length > 0;
     const { replaces } = isRaced ? exactly(valuesOf(versions)) : base;
-    // An increment's receipt may be dropped only by a write that has merged all attempts of that increment. A write
-    // that is based on an earlier read may lack some.
+    // A counter keeps a receipt for each increment, by which a merge finds a retry that was applied twice. A write may
+    // drop old receipts (`isSettled`) only if it merges all present versions of the key. One that builds on an earlier
+    // read may lack the version with the duplicate.
     const isLatest = seen === undefined || versions === standing;
     // Copy the options field by field. A spread that adds fields gives each object a different hidden class, which
     // makes V8 slow.

@@ -35,7 +35,10 @@ export interface ThreeValues {
   readonly base: Json;
   readonly present: Json;
   readonly saved: Json;
-  /** The conflicts of the present document that the writer cannot have seen. */
+  /**
+   * The open conflicts of the `present` document that the writer cannot have seen when it read `base`. The save must
+   * not resolve these by accident.
+   */
   readonly unseen: readonly OpenPath[];
 }
 
@@ -49,8 +52,9 @@ export function editOfBase(values: ThreeValues, rules: MergeRules, options: Reco
     ...question,
     value: question.candidates.find(({ versions }) => versions.includes(side))?.value,
   });
-  // Find the conflicts that the writer has not seen, and whose paths the save overwrites. Storing that as an ordinary
-  // write would resolve them, and discard values that the writer never saw.
+  // Find the open conflicts that the writer has not seen, and at whose paths it has saved a new value. An ordinary
+  // write of that value would resolve them, and discard values that the writer never saw. So the saved value becomes
+  // one more conflicting value there.
   const assigned = unseen.filter(
     (each) =>
       !isEditedInPlace(each, present, rules) && !sameJson(valueAt(draft, each.steps), valueAt(present, each.steps)),
@@ -79,8 +83,8 @@ function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules):
 
 function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
   const { text, keyedHash, mergeText } = options;
-  // These change records are never stored, so they can keep all earlier values readable, whatever the bucket's setting
-  // says.
+  // The three values get made-up versions with change records, only for this merge. Those records are never stored, so
+  // they can keep all earlier values readable (`values`), even if the bucket's setting forbids that.
   const recording = { text, keyedHash, mergeText, changes: "values" } as const;
   const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
     const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };

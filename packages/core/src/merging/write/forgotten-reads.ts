@@ -34,16 +34,20 @@ export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType
 }
 
 /**
- * No record is made if the key has more concurrent versions than this. Making one needs a merge of them all, which
- * would be too slow.
+ * If the node no longer has the versions that a writer had read, it works out the write's change record by a merge with
+ * all concurrent versions. With more of them than this, that would be too slow, and the write gets no record.
  */
 const VERSIONS_MAX = 32;
-/** A placeholder for the save's dot in the trial merge. No real node has the instance ID 0. */
+/**
+ * The write has no dot yet, but it is merged with the key's other versions in advance, to see which conflicts it will
+ * cause. This made-up dot stands for it there. No real node has the instance ID 0.
+ */
 const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
 
 /**
- * The change record for a save whose read is no longer known. `standing` has the key's versions before the save.
- * Returns undefined if no path would benefit from a record.
+ * The change record for a write whose writer had read versions that the node no longer has. `standing` has the key's
+ * versions before the write. The record only helps at paths where the write would conflict with those: it lets readers
+ * see the other writers' value, and lets lists merge element by element. Returns undefined if there is no such path.
  */
 export function recordOfForgottenRead(
   standing: readonly MergeVersion[],
@@ -73,8 +77,9 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
     latest = Math.max(latest ?? 0, stamp);
   }
-  // Reconstruct the identities in lists only if the save replaces no present version. Versions that it replaces may be
-  // in conflict with each other, which the remaining versions would not show.
+  // The saved lists get a provenance, which is reconstructed from the concurrent versions. That is done only if the
+  // write replaces none of the key's present versions. Those may be in conflict with each other, which the concurrent
+  // versions would not show.
   const mayIdentify = others.length === standing.filter(({ deleted }) => deleted !== true).length;
   let hasList = false;
   for (const { steps, order, candidates } of mayIdentify ? merge.open : []) {

@@ -36,8 +36,9 @@ function renewed({ gone = [] }: FunctionInput<unknown>): Expiry {
 }
 
 /**
- * The versions whose expiry counts. The present ones may be newer than the writer's read, for example after a touch.
- * But this replica may also have missed versions that the writer has read, so those are included.
+ * The versions from which an edit takes over its expiry. These are the key's present values, which may have a newer
+ * expiry than the writer has read, for example after a touch. This replica may also have missed versions that the
+ * writer has read, so those are included.
  */
 function editedValues({ versions, seen, vector, nowMs }: FunctionInput<unknown>): readonly Sibling[] {
   const standing = versions.filter(({ deleted }) => !deleted);

@@ -26,8 +26,9 @@ const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 /**
- * The scan descends only this many levels. A deeper value is parsed in full, and so is each list element that differs,
- * because its id is needed.
+ * The byte-by-byte comparison of the old and the new JSON descends only this many levels into nested objects and lists.
+ * A deeper value that differs is parsed in full. So is each list element that differs, because the change record needs
+ * its id.
  */
 const DEPTH_MAX = 8;
 
@@ -54,7 +55,8 @@ class Scan {
   #at = 0;
   #shift = 0;
   /**
-   * The offset in the old bytes of the next byte that differs from the new bytes, when those are offset by `#shift`.
+   * Where the equal bytes end: the offset in the old JSON of the next byte that differs from the new JSON. A byte at
+   * offset `i` in the old JSON is compared with the one at `i + #shift` in the new.
    */
   #sameEnd = 0;
   /**
@@ -62,7 +64,10 @@ class Scan {
    * The children before that one are equal in both values, so a descent into the nested value can start there.
    */
   #innerPart = 0;
-  /** The lists from which equal elements were left out. */
+  /**
+   * The parsed lists that are incomplete, because the scan has left out the elements that are equal in the old and the
+   * new JSON. {@link hasReliableIds} later checks that this was safe.
+   */
   readonly #partialLists: Json[] = [];
   readonly #oldWords: DataView;
   readonly #nextWords: DataView;
@@ -144,9 +149,12 @@ class Scan {
   }
 
   /**
-   * Parses the old and the new list that begin at the offset `from` in full, and moves past them. Their equal leading
-   * and trailing elements are parsed only once and shared, so that a later comparison sees the same objects. The
-   * elements before the offset `rest` are known to be equal.
+   * Parses a list in both the old and the new JSON, with all its elements, and moves the scan past it. The list begins
+   * at the offset `from` in the old bytes, and at `from + shift` in the new. Its elements before the offset `rest` are
+   * known to be equal.
+   *
+   * Equal elements at the start and at the end are parsed only once, and both results share them, so that a later
+   * comparison can tell by reference that they are equal.
    */
   #lists(from: number, rest: number, shift: number, known: Json | undefined): Pair | undefined {
     const { old, next } = this;
@@ -173,8 +181,8 @@ class Scan {
   }
 
   /**
-   * The byte offsets of a list's elements from `start` on, followed by the offset just after the list's closing
-   * bracket.
+   * The offsets in the JSON `bytes` at which the elements of a list begin, starting with the element at `start`. The
+   * last number is the offset just after the list's closing bracket.
    */
   #elementStarts(bytes: Uint8Array, start: number): number[] {
     const starts = [start];
@@ -184,9 +192,12 @@ class Scan {
   }
 
   /**
-   * Whether it was safe for the scan to leave equal elements out of lists. Each such list must be merged by id, and
-   * have the same ids in the old and the new value. An id could be repeated among the elements that were not parsed, so
-   * the record must also show that an earlier write has split the whole list by this field.
+   * The scan leaves out the list elements that are equal in the old and the new JSON. This checks that the change
+   * record will be the same as for the complete lists. Each such list must be merged by id, and its remaining elements
+   * must have the same ids in the old and the new value.
+   *
+   * The ids must also be unique, which cannot be seen without the omitted elements. So the old change record (`node`)
+   * must show that an earlier write has found them unique, by splitting the list by the same id field.
    */
   hasReliableIds([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
     if (this.#partialLists.length === 0) return true;

@@ -59,7 +59,10 @@ function withoutEditsBesideConflict(entry: PathEntry): PathEntry {
 
 /** The write of an older client, translated into the write that a current client would have made. */
 export interface Translated {
-  /** The versions against which the write is to be recorded. */
+  /**
+   * The versions with which the written value is compared, to record what the write has changed. These are the versions
+   * that the client has read, or if its edit could not be translated, the same as its older release sees them.
+   */
   readonly versions: readonly MergeVersion[];
   readonly value: Json;
   /** The paths at which the writer has resolved a conflict that it was shown. */
@@ -78,8 +81,9 @@ export function translated(
   const now = shownFor(versions, rules, options);
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
-  // Check that moving the edit onto the present merge has not duplicated an item which the two merges show differently.
-  // If it has, undoing the edit leaves a larger value than the present merge.
+  // `then` is the merged value as the older client has shown it, and `now` as this release merges it. `moved` is the
+  // client's edit applied to `now`. That may have duplicated a list item which the two show differently. To find out,
+  // undo the edit in `moved`: a duplicate makes the result larger than `now`.
   const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
   const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
   if (release !== "0.3" && moved !== written && isDoubling())

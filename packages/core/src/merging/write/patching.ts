@@ -43,7 +43,10 @@ import { countingOf, type FunctionInput, type Made, type NewVersion } from "./ve
 export interface SentPatch {
   readonly type: PatchType;
   readonly bytes: Uint8Array;
-  /** The value of `PutCommand.resultBytesMax`. It is set only on the node that coordinates the request. */
+  /**
+   * The maximum size of the patched value, if the client's grant limits it. It comes from `PutCommand.resultBytesMax`,
+   * and is set only on the node that coordinates the request.
+   */
   readonly resultBytesMax?: number | undefined;
 }
 
@@ -149,13 +152,15 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
   /**
-   * The versions that are concurrent with this write, and the clock of the writer's read. `startAmong` infers from them
-   * which of a schema's defaults the writer was shown.
+   * The versions that are concurrent with this write, and the clock of the writer's read. If such a version has stored
+   * a default that its client's schema added, `startAmong` infers that this writer was shown the same default. It is
+   * then not recorded as this writer's change.
    */
   readonly beside?: { readonly versions: readonly Sibling[]; readonly seen: VersionVector } | undefined;
   /**
-   * Set for a put whose read found no trace of the key. Like a put without a context, it overwrites the counters, and
-   * has its own expiry (`isBlind` and `expiresAlone` in `RecordOptions`).
+   * Set for a put whose writer has read the key and found neither a value nor a tombstone. Such a put is recorded like
+   * one without a context: it overwrites counters instead of adding to them, and does not share the expiry of its
+   * siblings (`isBlind` and `expiresAlone` in `RecordOptions`).
    */
   readonly isPut?: boolean | undefined;
 }

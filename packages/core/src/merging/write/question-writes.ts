@@ -81,9 +81,9 @@ export function intentAt(question: OpenPath, { decides, isRelative, isIncremente
 }
 
 /**
- * What remains of a conflict whose field the writer's schema has moved or converted. The migration has only seen the
- * conflicting value that was shown, and the writer has not rejected the others. So they all stay, and `next` takes the
- * place of the shown one.
+ * Applies a write to an open conflict in a field that the writer's schema has renamed or converted (a migration). The
+ * schema has only converted the conflicting value that the writer was shown, and the writer has not rejected the
+ * others. So the conflict stays open with all of them, and the written value `next` takes the place of the shown one.
  */
 export function afterMigration({ candidates }: CarriedConflict, next: Json | undefined): AfterWrite {
   const shown = candidates.at(-1) as MarkedCandidate;
@@ -111,8 +111,8 @@ export function afterWrite(
   const isEdited = !sameJson(shown.value, next);
   const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
   const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
-  // Equal counters that may hide an increment form a conflict with only one value. To keep that conflict open, the
-  // value must be stored in two versions.
+  // A conflict can have only one value: two writers may each have changed a counter from 10 to 9, and the merge could
+  // not tell whether to add the changes up. To keep that conflict open, the value must be stored in two versions.
   const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
   const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
@@ -126,8 +126,8 @@ export function afterWrite(
     const isTuple = isJsonList(next) && isNewTuple(shown, next);
     return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
-  // If one conflicting value was edited, mark all as edited. Otherwise release 0.3 would think that the edited value
-  // has replaced the others.
+  // If the write has edited one conflicting value, mark all as edited, so that each names this write as its last
+  // change. Otherwise a node or a client of release 0.3 would conclude that the edited value has replaced the others.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
 }
 
@@ -154,11 +154,11 @@ function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Js
 }
 
 /**
- * Applies a write to a conflict between lists without ids, or between texts. Returns the conflicting values that
- * remain, with the identities of their items, and with the written value last.
+ * Applies a write to a conflict between lists without ids, or between texts, item by item. Returns the conflicting
+ * values that remain, each with its provenance, and with the written value last.
  *
- * The written value must be such a list or text too, or else the write must leave the conflict untouched. In any other
- * case the result is undefined.
+ * Returns undefined if the conflict has no such values. It also does if the written value is of another type, unless
+ * the write leaves the conflict as it is.
  */
 function afterSequences(
   { rules }: Trail,
@@ -176,8 +176,8 @@ function afterSequences(
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
   const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
   const after = afterDispute(start, sequences.slice(0, -1), write);
-  // Look the values up by their `versions` array. The copies that `afterDispute` makes of a value share that array, so
-  // it identifies the value.
+  // `afterDispute` returns new objects for the conflicting values that remain. To find which original each stands for,
+  // use its array `versions` as the key, because a copy shares that array with its original.
   const stayed = new Map(
     [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
   );
@@ -215,9 +215,9 @@ function replaces(
 }
 
 /**
- * Whether `next` replaces a tuple of numbers, such as a point, and so resolves the conflict. In case of doubt it does
- * not: conflicting values of another length, or a change that may be a sliding window, suggest a series and not a
- * tuple.
+ * Whether the list `next` is a new tuple of numbers, such as a point. Writing one is an assignment, which resolves the
+ * conflict, whereas an edit of a series of numbers leaves it open. In case of doubt the result is false: if some
+ * conflicting value has another length, or if the numbers may only have shifted by one position.
  */
 function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
   const shown = candidates.at(-1) as MarkedCandidate;
@@ -232,8 +232,9 @@ function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean
 }
 
 /**
- * Whether `next` is the shown list or text with only some items removed. Such an edit often happens to equal an older
- * conflicting value. That is not a choice of that value, and says nothing about any third one.
+ * Whether the written list or text, `next`, is the conflicting value that the writer was `shown` with only some items
+ * removed. Such an edit often happens to equal an older conflicting value. That must not be taken as a choice of that
+ * value, which would resolve the conflict and discard all others.
  */
 function onlyRemoves(shown: Json | undefined, next: Json): boolean {
   const keys = keysOfItems(contentsOf(next));
@@ -248,8 +249,9 @@ function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRul
 }
 
 /**
- * Selects the conflicting values that are edited item by item: the texts, and the lists unless all of them have ids.
- * Lists that the merge has treated as having no ids are selected in any case, as long as they are in conflict.
+ * Selects the conflicting values to which a write is applied line by line, or element by element. Those are the texts
+ * and the lists. The result is empty if the elements of all lists have unique ids, because such lists are edited by id.
+ * The exception is a conflict that came out of a merge without ids, whose lists stay selected until it is resolved.
  */
 function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
   const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);

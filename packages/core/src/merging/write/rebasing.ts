@@ -39,8 +39,9 @@ export function rebased(
   if (!(isText ? typeof onto === "string" : isOfKind(onto, after))) return onto;
   const apart = takeApart([old, after, onto], rule);
   if (apart === undefined && !isJsonObject(after)) return rebasedSequence(old, after, onto as Json);
-  // The values are attributes of a DynamoDB item, with different types. An increment or an addition does not apply to
-  // another type, so it leaves `onto` unchanged.
+  // Objects that cannot be split alike are attributes of a DynamoDB item with different types, such as `{ "N": "5" }`
+  // and `{ "S": "a" }`. An increment or an addition to a set does not apply to another type, so it leaves `onto`
+  // unchanged. An assignment replaces it.
   if (apart === undefined) return isCounted(trail) && takeApart([old, after], rule) !== undefined ? onto : after;
 
   const { shape } = apart;
@@ -48,7 +49,8 @@ export function rebased(
   const oldKeys = [...was.keys()];
   const ownKeys = [...is.keys()];
   const otherKeys = [...other.keys()];
-  // The parts that the edit has moved are placed like new ones, so the others keep the order of `onto`.
+  // Merge the order of the members or elements. Those that the edit has moved or added go where the edited value has
+  // them. All others keep the order that they have in `onto`.
   const staying = new Set(unmoved(oldKeys, ownKeys));
   const keys = interleaved([otherKeys.filter((key) => staying.has(key) || !was.has(key) || !is.has(key)), ownKeys]);
   const parts = keys.flatMap((key) => {
@@ -60,8 +62,8 @@ export function rebased(
 }
 
 /**
- * The empty list or object from which a newly created `value` counts as edited. Undefined for a scalar, which can only
- * have been assigned.
+ * If a write creates a list or an object where there was no value, that counts as an edit of an empty one, which this
+ * returns. Undefined for a number, a string or another scalar, whose creation is a plain assignment.
  */
 export function emptyLike(value: Json): Json | undefined {
   return isJsonList(value) ? [] : isJsonObject(value) ? {} : undefined;

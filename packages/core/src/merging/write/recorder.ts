@@ -124,27 +124,30 @@ export class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    // The order of a list is never stored as a delta from its new value. That value, the list of ids, also changes when
-    // elements are added or removed, and the delta would not be updated then.
+    // A long old value is stored as an encrypted diff against the new one (a delta), which later writes of the path
+    // keep up to date. The order of a list is excluded. Its value, the list of ids, also changes when elements are
+    // added or removed, and the delta would not be updated then.
     const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
     const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
-    // Keep a second earlier value only if no child of the path has changed since the old entry was made. Otherwise that
-    // value did not directly precede the first.
+    // An entry keeps up to two earlier values: the one that this write replaces, and the one before that, from the old
+    // entry. The second is kept only if no member of the value has changed since the old entry was made. Otherwise
+    // there were values in between, and a merge could take it for the wrong ancestor.
     const [older] = own?.earlier ?? NO_EARLIER;
     if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined)
       earlier.push(deltas?.bridged(older) ?? older);
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
-    // A resolution that keeps every field of every conflicting value has removed nothing. Recording no removal keeps it
-    // from conflicting with concurrent additions.
+    // Replacing an object normally counts as possibly removing any of its fields. A write that resolves a conflict, and
+    // keeps every field of every conflicting value, has removed nothing. Recording that keeps it from conflicting with
+    // a field that another writer adds concurrently.
     const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
     const tally =
       (isAbsent ? undefined : assignedBy(trail, this.options)) ??
       (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined) ??
-      // The resolution of a counter's conflict records which increments it has seen, so that a merge can add the
-      // others.
+      // A write that resolves a counter's conflict records the increments that were made during the conflict, and that
+      // its writer has seen. A merge can then add the increments that it has missed.
       (question?.totals.length && amountIn(next, rule) !== undefined
         ? { base: OWN, totals: question.totals }
         : undefined);
@@ -175,9 +178,9 @@ export class Recorder {
   }
 
   /**
-   * The record node for a conflicting value that this write stores again, to keep the conflict open. It includes the
-   * edits made to that value while the conflict was open: as a tally for a counter, or as child entries for an object
-   * or a list.
+   * The change record's node for a conflicting value that this write stores again, to keep the conflict open. It
+   * includes the edits made to that value while the conflict was open: as a tally for a counter, or as child entries
+   * for an object or a list.
    */
   #carried(trail: Trail, question: CarriedConflict, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
     const { kind, ancestor, totals } = question;
@@ -233,7 +236,8 @@ export class Recorder {
     const keep = (part: Json): KeptValue => {
       const delta = deltas?.seal(part, marks, point, charsMax);
       if (!isReadable) return delta ?? seal(part, salt, trail.hashing, point, charsMax);
-      // Prefer plain JSON, which all releases can read, unless the delta is much smaller.
+      // This earlier value may stay readable. Store it as plain JSON, which all releases can read, unless its diff
+      // against the new value (`delta`) is much smaller.
       const json = printJson(part);
       return delta?.share && delta.share.length < json.length / 2 ? delta : { kind: "plain", json };
     };
@@ -241,9 +245,9 @@ export class Recorder {
   }
 
   /**
-   * The x coordinate for this writer's secret shares of earlier values. Two shares reveal a value only if their
-   * coordinates differ, so it is a hash of the written value. Writers that write the same value get the same
-   * coordinate, but they do not conflict, and so need no ancestor.
+   * The x coordinate for this write's secret shares of earlier values. A share is a point on a line, and two shares
+   * reveal a value only if their x coordinates differ. So the coordinate is a hash of the written value. Writers that
+   * write the same value get the same one, but they do not conflict, so their merge needs no earlier value.
    */
   #sharePoint(): number {
     const { value } = this.written;
@@ -252,13 +256,15 @@ export class Recorder {
 }
 
 /**
- * The earlier value to record when a write resolves a conflict: normally `open`, which says that the path was in
- * conflict.
+ * What to record as a path's earlier value when a write resolves a conflict there. Normally it is the marker `open`,
+ * which says that the path was in conflict.
  *
- * Every writer that reads a conflict must resolve it, so a later merge concludes from `open` that a concurrent version
- * without a record has changed the path. For a conflict of the kind `unknown` that would be wrong: the other writer may
- * have read more versions, and merged them without a conflict. So nothing is recorded then. A counter keeps `open`
- * anyway, because `summed` needs it to recognize equal resolutions.
+ * A later merge draws a conclusion from that marker: a concurrent version without a change record has read the same
+ * conflict, so its value there is a resolution too, and counts as a change. For a conflict of the kind `unknown` (it
+ * was not known which version had changed the path), that would be wrong. The other writer may have read more versions,
+ * and merged them without a conflict. So nothing is recorded then.
+ *
+ * A counter gets `open` in any case, because `summed` needs it to recognize two resolutions with the same number.
  */
 function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
   return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };

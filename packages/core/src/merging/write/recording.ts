@@ -57,8 +57,9 @@ export function recordOfWrite(
   options: RecordOptions,
   skimmer?: typeof Skimmer,
 ): Uint8Array | undefined {
-  // Even with records turned off, the creation of a value with counters gets one. Without it, a first update would be
-  // mistaken for a put that overwrites them.
+  // The bucket has turned change records off, but a write that creates the key in a bucket with counters still gets
+  // one. A first version without a record is taken for a put that has overwritten its counters, so concurrent first
+  // increments would not add up.
   if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
   const root = changedRecord(read, versions, written, rules, options, skimmer);
@@ -85,7 +86,8 @@ export function encodedRecord(
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
   const rulesAt = RulesAt.root(rules);
-  // The root's tally only says that a put has overwritten the value's counters. Drop it if the bucket has no counters.
+  // A tally without totals at the record's root only says that a put has overwritten the counters in the value. It is
+  // not needed if the bucket has no rule `sum`, and so no counters.
   if (root.entry?.tally?.totals.length === 0 && !rulesAt.has("sum")) root.entry = { ...root.entry, tally: undefined };
   const keepCounters = (): boolean => {
     const content = contentOf(written, text);
@@ -132,8 +134,9 @@ function changedRecord(
 
   let base: Cursor | undefined;
   if (versions.length === 0) {
-    // No write has stored the initial value, so it gets no marks, and every concurrent creation counts as having seen
-    // it. After a delete, it gets the marks of the delete.
+    // The writer has read no value, and has started from a default (`initial`), so the write is recorded as an edit of
+    // that. No write has stored the default, so its marks are empty, and every concurrent version counts as having seen
+    // it. If the writer has read tombstones, the default gets their dots instead.
     const since = unionOf(read.map(({ dot }) => [dot]));
     base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
   } else if (only === undefined) {

@@ -13,7 +13,10 @@ type Written = Pick<MergeVersion, "value" | "contentType">;
  * that takes a few thousandths of a CPU.
  */
 const BYTES_PER_MS = 16;
-/** The fixed cost of a check, as bytes that are added to the value's size. */
+/**
+ * Checking a written value against the merge rules is rate-limited by the value's size. This many bytes are added to
+ * each size, for the fixed cost of a check.
+ */
 const OVERHEAD_BYTES = 1_024;
 /** For how long an idle bucket can save up its unused budget for checks. This amounts to 256 KiB. */
 const SAVED_MS = 16_384;

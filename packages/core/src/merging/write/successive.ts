@@ -52,8 +52,9 @@ export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
   if (found.has("undone")) return !found.has("added") && !found.has("rivals");
-  // Two saves that write the same value would also merge correctly. But they would remain siblings, and a third save
-  // could then replace only one of them. So the later one replaces the earlier in that case too.
+  // The later save replaces the earlier if it continues its edit, or if it repeats its changes and contradicts none.
+  // Two saves with the same change would also merge correctly. But they would remain siblings, and a third save could
+  // then replace only one of them.
   return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
 }
 
@@ -97,9 +98,12 @@ function findingIfBothChanged([read, earlier, later]: SavedValues, rule: PathRul
 }
 
 /**
- * Whether the later save of a list or a text continues the earlier. It does if they share a change, and only one of
- * them has further changes. A text also counts as continued if the saves share a new line, or if a line of one is a
- * line of the other with more characters. Otherwise the merge would keep both states of a line that is being typed.
+ * Two saves of a list or a text were made with the context of the same `read`. This tells whether the later is a
+ * further edit by the same user, and should replace the earlier. It is if they share a change, and only one of them has
+ * further changes.
+ *
+ * For a text it is also enough that both have the same new line, or that a new line of one is a new line of the other
+ * with more characters. A merge would otherwise keep both states of a line that is being typed.
  */
 function continuesSequence(read: Content[], earlier: Content[], later: Content[], isText: boolean): boolean {
   const counts = new Map<string, [number, number, number]>();
@@ -114,7 +118,8 @@ function continuesSequence(read: Content[], earlier: Content[], later: Content[]
   const undone = changes.filter(({ first, second }) => first * (first - second) > 0);
   const added = changes.filter(({ first, second }) => second * (second - first) > 0);
   const isNew = ({ first, second }: Change): boolean => first + second > 0;
-  // A shared removal is no evidence if either save has also inserted something: one may have replaced what the other
+  // A change that both saves have made suggests that they come from one user. But if they have only removed the same
+  // item, and either has also inserted something, that is no evidence: one user may have replaced the item that another
   // has removed.
   const isShared = shared.some(isNew) || (shared.length > 0 && ![...undone, ...added].some(isNew));
   if (isShared && (undone.length === 0) !== (added.length === 0)) return true;

@@ -25,29 +25,34 @@ export interface FunctionInput<Argument> {
   /** Whether `versions` come from a read of a majority of the key's replicas. */
   readonly isFromQuorum: boolean;
   /**
-   * Which attempt of the call this is. `done` means that an earlier attempt has taken effect, so the function should
-   * only compute its result. `retry` means that no earlier attempt is known to have taken effect, but one still may.
+   * Whether this request is a retry:
+   * - `first`: it is not.
+   * - `retry`: it is, and no earlier attempt is known to have taken effect, but one still may.
+   * - `done`: an earlier attempt has taken effect, so the function should only compute its result.
    */
   readonly attempt: "first" | "retry" | "done";
   readonly seen?: Seen | undefined;
   /**
-   * The versions that the caller had read and has sent along, if the key has no value any more. An edit of a value that
-   * has expired in the meantime takes its lifetime from them (kept-expiry.ts). It is not set if the bucket has a TTL.
+   * Set if the key has no value any more, and the bucket has no TTL: the versions that the caller had read, and has
+   * sent with its request. If the value has expired since that read, the edited value gets the same TTL as they had
+   * (kept-expiry.ts).
    */
   readonly gone?: readonly Sibling[] | undefined;
   /**
-   * True in the second run of a function whose first run has set {@link Made.isPreparation}. The versions of that run
-   * are written by now.
+   * A function can ask to run a second time, after the versions from its first run are written
+   * ({@link Made.isPreparation}). This is true in that second run.
    */
   readonly isPrepared: boolean;
   /**
-   * The operation ID that the function may put into {@link NewVersion.operation}. Two attempts of a call get the same
-   * ID only if they run on the same versions.
+   * An operation ID that the function may give to the version that it creates ({@link NewVersion.operation}). Versions
+   * with the same ID count as attempts of one write, of which only one is kept. A retry gets the same ID only if it
+   * runs on the same input versions, because it may otherwise compute a different value.
    */
   readonly operation: Operation | undefined;
   /**
-   * The ID with which this call's increments are recorded, so that a retry counts once. `settled` covers the earlier
-   * writes whose receipts are no longer needed. See {@link countingOf}.
+   * The ID that is stored with each increment that this call makes, so that a merge counts the increment once even if a
+   * retry has applied it again. `settled` covers the earlier writes that can have no such duplicate any more, so that
+   * their IDs may be dropped. See {@link countingOf}.
    */
   readonly receipt: Uint8Array | undefined;
   readonly settled: VersionVector | undefined;
@@ -61,11 +66,15 @@ export interface FunctionInput<Argument> {
 /** The read on which the caller has based its write. */
 export interface Seen {
   readonly context: CausalContext;
-  /** The versions that the read returned. Undefined if they are no longer known. */
+  /**
+   * The versions that the caller's read has returned. Undefined if this replica no longer has them, and the caller has
+   * not sent them.
+   */
   readonly versions: readonly Sibling[] | undefined;
   /**
-   * The versions that the caller has sent along, if they are not exactly those that `context` covers. That can happen
-   * if it got them in the response to a write, which has all versions of the key.
+   * The versions that the caller has sent with its request, if they are not exactly those that `context` covers. That
+   * can happen if the caller got them in the response to an earlier write. Such a response has all versions of the key,
+   * including concurrent ones that its context does not cover.
    */
   readonly sent?: readonly Sibling[] | undefined;
 }
@@ -75,8 +84,9 @@ export interface NewVersion {
   readonly value: Uint8Array | undefined;
   readonly contentType?: string | undefined;
   /**
-   * The causal context of the versions that this one replaces. By default it replaces all known versions of the key.
-   * The new versions of one call never replace each other.
+   * The causal context with which this version is written: it replaces the versions that the context covers. By default
+   * it replaces all known versions of the key. Several new versions from one run of a function never replace each
+   * other.
    */
   readonly replaces?: CausalContext | undefined;
   /** When the version expires. As in a put, the bucket's TTL applies if neither this nor `ttlSeconds` is set. */
@@ -95,9 +105,11 @@ export interface NewVersion {
    */
   readonly isTouch?: boolean | undefined;
   /**
-   * The write's operation ID. Versions with the same ID are attempts of one write: readers see only one of them, and
-   * replacing it removes the others (I13). A version with an increment must have no ID, because merges need the
-   * receipts of both attempts.
+   * The write's operation ID. Versions with the same ID are attempts of one write: readers see only one of them, and a
+   * write that replaces it also removes the others (I13).
+   *
+   * A version that increments a counter must have no ID. A merge has to see both attempts, whose receipts let it count
+   * the increment once.
    */
   readonly operation?: Operation | undefined;
 }
@@ -123,16 +135,16 @@ export interface Made {
    */
   readonly keepsContext?: boolean;
   /**
-   * Set if the write may close conflicts without explicitly resolving them. The conflicting values that it discards are
-   * then saved in the key's history.
+   * Set if the write may end a conflict as a side effect, for example by overwriting its path, and so discard values
+   * that its writer never saw. The node then looks for such values, and saves them in the key's history.
    */
   readonly mayDiscard?: boolean;
 }
 
 /**
- * How many replicas a call must have read before its function may run. A call that needs less than a `quorum` still
- * tries for one first. With `nothing`, a fallback node that reaches no replica runs the function on its own data
- * (I470).
+ * How many replicas' versions of the key a node must have read before it may run a write's function on them. It always
+ * tries to read a quorum first, and this says what it may settle for. With `nothing`, even a fallback node that reaches
+ * no replica runs the function, on whatever it has stored itself (I470).
  */
 export type ReadNeed = "quorum" | "one-replica" | "nothing";
 
@@ -152,8 +164,8 @@ export interface VersionsFunction<Argument> extends Computation<FunctionInput<Ar
 export type Counting = Pick<RecordOptions, "receipt" | "isSettled">;
 
 /**
- * With these options for its change record, an increment counts once even if both sides of a network partition apply
- * it.
+ * The options that make a write's change record store a receipt with each increment. A merge then counts the increment
+ * once, even if a retry has applied it on the other side of a network partition too.
  */
 export function countingOf({ receipt, settled }: FunctionInput<unknown>): Counting {
   return { receipt, isSettled: settled && ((dot) => settled.covers(dot)) };
