@@ -49,7 +49,10 @@ export interface GrantLimits {
   readonly valueBytes?: number | undefined;
 }
 
-/** An entry of a grant in normalised form, in which a single bucket, key or prefix has become a list. */
+/**
+ * One entry of a grant's `allow` list, which gives permissions on some keys of some buckets. It is in normalised form:
+ * a single bucket, key or prefix has become a list of one.
+ */
 export interface Coverage {
   readonly buckets: readonly string[];
   readonly keys: readonly string[];
@@ -173,7 +176,10 @@ export function coverageOf({ bucket, buckets, key, keys, prefix, prefixes, right
   return { buckets: listOf(bucket, buckets), keys: listOf(key, keys), prefixes: listOf(prefix, prefixes), rights };
 }
 
-/** Whether a grant's entry has a list of buckets, keys or prefixes. Release 0.4 rejects a grant with such an entry. */
+/**
+ * Whether an entry of a grant's `allow` list names several buckets, keys or prefixes as a list, rather than a single
+ * one. Release 0.4 rejects a grant with such an entry.
+ */
 export function hasList({ buckets, keys, prefixes }: GrantListEntry): boolean {
   return (buckets ?? keys ?? prefixes) !== undefined;
 }

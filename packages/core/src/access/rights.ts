@@ -98,7 +98,7 @@ export interface Authorizer {
   grantProblem(credential: Credential): string | undefined;
 }
 
-/** The caller that stands for every client in a cluster that requires no credentials. It may do everything. */
+/** The identity that every client gets in a cluster that requires no credentials. It has all permissions. */
 export const everyone: Caller = { name: "", isValid: true, buckets: undefined, may: () => true };
 
 /**
@@ -128,9 +128,9 @@ export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: str
 }
 
 /**
- * Returns why a caller may not run a transaction, or undefined. Each operation needs `write` or `read` on its own key.
- * The `detail` names the first bucket for which the permission is missing. It only repeats what the caller has sent,
- * and so does not reveal whether that bucket exists.
+ * Returns why a caller may not run a transaction, or undefined. Each operation needs the permission `write` or `read`
+ * on its own key. The error text, `detail`, names the first bucket for which a permission is missing. That name comes
+ * from the caller's own request, so the text does not reveal whether the bucket exists.
  */
 export function refusalOfTransaction(
   caller: Caller | undefined,
@@ -187,7 +187,11 @@ export function scopeOf(caller: Caller, needs: readonly Right[], named: string |
     : { bucket };
 }
 
-/** The error text for a request for which {@link scopeOf} has returned undefined. */
+/**
+ * The error text for a request that can cover several buckets, if {@link scopeOf} has found that the caller lacks the
+ * needed permissions. If the request names no bucket, and the caller has those permissions on some buckets, the text
+ * advises naming one of them.
+ */
 export function noScopeText(caller: Caller, needs: readonly Right[], named: string | undefined): string {
   const lacksName = named === undefined && refusalOf(caller, needs) === undefined;
   return lacksName

@@ -40,9 +40,9 @@ export const ANY_MEMBER = "*";
 export const TOKEN_BUCKETS_MAX = 32;
 const VERSION = 1;
 /**
- * The format version of a token that has bucket prefixes. In version 1, releases up to 0.2 would drop the record,
- * because a prefix is not a valid bucket name. A record with an unknown version they do gossip on, but they give its
- * token no permissions (I540).
+ * The format version of the record of a token that is limited to buckets by a prefix, such as `staging-*`. If it were
+ * stored as version 1, releases up to 0.2 would drop the record, because a prefix is not a valid bucket name. With a
+ * version that they do not know, they pass the record on by gossip, and give its token no permissions (I540).
  */
 const VERSION_WITH_PREFIXES = 2;
 /**
@@ -151,7 +151,7 @@ function orderOf({ createdAtMs, expiresAtMs, kind, name, hash, rights: has, buck
   ]);
 }
 
-/** The smaller number that is not 0. */
+/** The smaller of two numbers, where 0 means "not set": if one of them is 0, the result is the other. */
 function earliest(a: number, b: number): number {
   return a === 0 || b === 0 ? Math.max(a, b) : Math.min(a, b);
 }

@@ -75,9 +75,12 @@ export class ArrivalRules {
   }
 
   /**
-   * Returns why an owner must not replace its state `held` with `merged`, or undefined if it may. A merge is refused if
-   * it grows beyond a limit. If the merge reduces the number of siblings, the limits are doubled: a write that resolves
-   * siblings adds its own dot, and must not be refused for that.
+   * Returns why an owner must not replace its state `held` with `merged`, the merge of `held` and a state from another
+   * site. Returns undefined if it may. The merge is refused if it makes the state grow beyond a limit on its size, such
+   * as the number of siblings or of clock entries.
+   *
+   * If the merge reduces the number of siblings, those limits are doubled, except the one on bytes. A write that
+   * resolves siblings adds its own dot to the clocks, and must not be refused for that growth.
    */
   growthProblem(held: Uint8Array, merged: Uint8Array): string | undefined {
     const before = sizeOfState(held);
@@ -113,7 +116,8 @@ function siblingProblem(
   if (stamp > factStampMax(wallMs) || (touch?.stamp ?? 0) > stamp) return "it has a timestamp that no clock gives";
   if (expiresAtMs > limits.expiresAtMsMax) return "it has an expiry that no write can set";
   if (value.length > limits.valueBytesCeiling) return `a value has more than ${limits.valueBytesCeiling} bytes`;
-  // The factor allows for imported versions, whose change record may be larger than that of an ordinary write.
+  // A change record may be four times as large as an ordinary write allows, because imported versions can have larger
+  // ones.
   if ((changes?.length ?? 0) > 4 * (value.length + limits.changesBytesBeyondValue))
     return "a change record is too large for its value";
   return memberProblem(origin.node) ?? (origin.writer === undefined ? undefined : writerProblem(origin.writer));

@@ -12,11 +12,13 @@ import { without, type Span } from "./spans.js";
 interface Page {
   readonly cursor: Cursor;
   /**
-   * If this page reached the end of the feed: the time at which it was read. It is 0 if the feed had further entries.
+   * If this page of a change feed reached the feed's end: the time at which the page was read. It is 0 if the feed had
+   * further entries.
    */
   completeMs: number;
   /**
-   * The number of this page's keys that the other site has not confirmed yet, plus one while the page is being added.
+   * How many keys in this page of a change feed the other site has not confirmed yet. While the page's keys are being
+   * added to the backlog, it is one higher, so that the page does not look finished too early.
    */
   open: number;
 }
@@ -24,13 +26,19 @@ interface Page {
 /** Tracks how far one member's change feed of one bucket has been read, and how far the other site has confirmed it. */
 export class FeedReading {
   #pages: Page[] = [];
-  /** The other site has confirmed everything that the feed contained at this time. */
+  /**
+   * A point in time up to which this change feed is replicated: the other site has confirmed every entry that the feed
+   * had then.
+   */
   completeMs = 0;
 
-  /** The cursor up to which the other site has confirmed all entries. */
+  /** The cursor in this change feed up to which the other site has confirmed that it has stored all entries. */
   crossed: Cursor;
 
-  /** `resumed` is the cursor that the other site has saved, from which reading continues. */
+  /**
+   * `resumed` is the cursor in this change feed that the other site had saved when the connection began. Reading
+   * continues from there.
+   */
   constructor(readonly resumed: Cursor) {
     this.crossed = resumed.spans === undefined ? resumed : { ...resumed, spans: undefined };
   }
@@ -49,8 +57,8 @@ export class FeedReading {
     if (--page.open > 0) return;
     const left: Page[] = [];
     for (const each of this.#pages) {
-      // Merge adjacent finished pages into one. Otherwise they would pile up behind a page with a key that keeps
-      // failing.
+      // Combine neighbouring pages of the feed whose keys are all confirmed. Otherwise they would pile up in memory
+      // behind an earlier page with a key that keeps failing.
       if (each.open === 0 && left.at(-1)?.open === 0)
         each.completeMs = Math.max(each.completeMs, (left.pop() as Page).completeMs);
       left.push(each);
@@ -67,8 +75,8 @@ export class FeedReading {
   }
 
   /**
-   * Forgets the pages that are not fully confirmed, so that they are read again. This is needed when the member did not
-   * deliver a state that its feed had listed.
+   * Goes back in the change feed to its confirmed cursor, so that all pages after that are read again. This is needed
+   * when the feed's member did not deliver a state that its feed had listed.
    */
   rewind(): void {
     this.#pages = [];
@@ -83,7 +91,8 @@ export interface Naming {
   readonly feed: FeedReading;
   readonly page: Page;
   /**
-   * `number` is the feed number of the feed's last entry for the key, and `after` is that of the entry just before it.
+   * `number` is the feed number of this change feed's latest entry for the waiting key. `after` is the feed number of
+   * the entry just before that one, so the range between them contains only this key.
    */
   number: FeedNumber;
   after: FeedNumber;
@@ -101,8 +110,9 @@ export interface WaitingKey {
   isRefused: boolean;
   dueMs: number;
   /**
-   * `isAsked` is true if the key's current offer only asks whether the other site lacks the state, without sending it
-   * in this batch. `isWanted` is true once the other site has said that it lacks the state.
+   * A key's offer can be a mere question, whether the other site lacks the key's state, with the state itself left to a
+   * later batch. `isAsked` is true if the current offer of this key is such a question. `isWanted` is true once the
+   * other site has said that it lacks the state.
    */
   isAsked: boolean;
   isWanted: boolean;
@@ -114,22 +124,23 @@ export interface BatchRule {
   /** A state larger than this is not put into a batch with others, but sent by itself. */
   readonly stateBytes: number;
   /**
-   * How many bytes the offer may spend on additional keys, for which it only asks whether the other site lacks them.
+   * Besides the keys whose states fit into a batch, its offer may list further keys, only to ask whether the other site
+   * lacks them. This is how many bytes those further keys may take.
    */
   readonly askedBytes: number;
 }
 
-/** The bytes that a key takes in an offer, in addition to its id. */
+/** The bytes that each key takes in a link's `offer` message in addition to its id, for its digest and size. */
 const OFFERED_BYTES = 12;
 /**
- * For each key that the backlog may hold, each generation of `#known` remembers this many digests of states that the
- * other site has.
+ * The backlog remembers the digests of states that the other site is known to have, in two sets, and drops the older
+ * set when the newer one is full. A set is full at this many digests for each key that the backlog may hold.
  */
 const REMEMBERED_DIGESTS = 4;
 const RETRY_MS = { first: 100, last: 10_000 };
 /**
- * The longest delay before a refused state is offered again. The delay grows by a millisecond for each byte of the
- * state, and ends early if the state changes.
+ * The longest delay before a link offers a state again that was refused, for example as too large. The delay is a
+ * millisecond longer for each byte of the state, and ends early if the state changes.
  */
 const REFUSED_MS_MAX = 6 * 3_600_000;
 
@@ -157,8 +168,9 @@ export class Backlog {
   }
 
   /**
-   * Returns each feed's confirmed cursor, with the spans beyond it that the other site has also confirmed. Those spans
-   * cover all entries that were read, except the entries of keys that are still in the backlog.
+   * Returns how far each change feed is replicated: the cursor up to which the other site has confirmed all entries,
+   * with `spans`, the ranges of feed numbers beyond that cursor which are confirmed too. Those ranges contain all
+   * entries that were read, except those of keys that are still in the backlog.
    */
   progress(feeds: readonly FeedReading[]): Cursor[] {
     const holes = new Map(feeds.map((feed) => [feed, [] as Span[]]));
@@ -251,7 +263,10 @@ export class Backlog {
     for (const digest of digests) this.#known[0].add(digest);
   }
 
-  /** Forgets the older of the two generations of digests that the other site is known to have. */
+  /**
+   * The backlog remembers the digests of states that the other site is known to have, in a newer and an older set. This
+   * forgets the older set, and starts a new one.
+   */
   age(): void {
     this.#known = [new Set(), this.#known[0]];
   }
@@ -263,15 +278,16 @@ export class Backlog {
   }
 
   /**
-   * Puts a key back into the backlog. With a `problem`, the key is retried after a delay that grows with each failure.
-   * Without one, it was only left out of its batch, and is not delayed.
+   * Puts a key that was taken for a batch, but not replicated, back into the backlog. If `problem` says why it has
+   * failed, the key is retried after a delay that grows with each failure. Otherwise the key was only left out of its
+   * batch, and is not delayed.
    */
   retry(key: WaitingKey, nowMs: number, problem?: string): void {
     this.#land(key);
     if (problem !== undefined) {
       key.dueMs = nowMs + Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** key.failures++);
-      // The other site and the owners report a problem only as a text for each key. This is the only place that
-      // interprets it.
+      // The other site, and the key's owners at this site, report why a key has failed only as a text. This is the only
+      // place that interprets that text, to tell a permanent refusal from a temporary failure.
       key.isRefused = isRefusal(problem);
       if (key.isRefused) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
       key.problem = problem;
@@ -284,8 +300,9 @@ export class Backlog {
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
     if (known === undefined) return void this.#waiting.set(key.name, key);
-    // Normally keep the largest size, because the merge of the owners' copies may be larger than the copy that was
-    // listed last. But take the new size if the key has failed or was written again, since it may have shrunk.
+    // The key is in the backlog already, and a change feed has listed it again with a size for its state. Normally keep
+    // the larger size, because the merge of the owners' copies may be larger than the copy that was listed last. But
+    // take the new size if the key has failed or was written again, since the state may have shrunk.
     const isNewer = key.namings.some((a) => known.namings.some((b) => a.feed === b.feed && a.number > b.number));
     known.bytes = known.failures > 0 || isNewer ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
@@ -293,8 +310,8 @@ export class Backlog {
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {
-        // This feed already lists the key on an earlier page. That page holds the feed's cursor back until the key is
-        // confirmed, so the later page need not wait for it too.
+        // The same change feed has already listed this key on an earlier page. The feed's cursor cannot pass that page
+        // until the other site has confirmed the key, so the later page need not wait for the key too.
         if (naming.number > other.number) {
           other.number = naming.number;
           other.after = naming.after;

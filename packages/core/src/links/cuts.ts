@@ -19,8 +19,9 @@ export interface Quality extends Pick<Pace, "windowBytes" | "roundTripMs"> {
 }
 
 /**
- * The delay before a state that was too large is tried again, which doubles from `first` to `last`. Such trials are
- * needed because an idle connection does not show that it has become faster.
+ * A link holds back states that were too large to arrive before its connection broke. This is the delay before it tries
+ * one of them again, which doubles from `first` to `last`. Such trials are needed because an idle connection does not
+ * show that it has become faster.
  */
 const TRIAL_MS = { first: 60_000, last: 600_000 };
 
@@ -28,23 +29,27 @@ export class Cuts {
   windowBytes: number = WINDOW_BYTES.first;
   #lastName: string | undefined;
   /**
-   * If set, a state of `bytes` did not arrive over a connection of this quality. States of that size or more wait for a
-   * better connection, or until the time `trialMs`.
+   * Set after a connection broke before a state of `bytes` had arrived. It also has that connection's window,
+   * round-trip time and duration. States of that size or more are held back until a connection is better than that one,
+   * or until the time `trialMs`.
    */
   #limit: (Quality & { readonly bytes: number; readonly trialMs: number }) | undefined;
   #trials = 0;
 
   /**
-   * Learns from a connection that has ended. `endMs` is when the other site was last heard from, `wasBusy` says whether
-   * batches were unconfirmed, and `large` is the large state that was being sent, if any.
+   * Called when a link's connection has ended. Chooses the window with which the next connection begins, and decides
+   * whether large states must wait for a better connection. `endMs` is when the other site was last heard from, and
+   * `wasBusy` says whether batches were unconfirmed. `large` is the state larger than the window that was being sent,
+   * if any.
    */
   ended(quality: Quality, endMs: number, wasBusy: boolean, large: LargeState | undefined): void {
     const windowBytes = Math.floor(quality.windowBytes / (wasBusy ? 2 : 1));
     this.windowBytes = Math.max(WINDOW_BYTES.least, Math.min(2 * WINDOW_BYTES.first, windowBytes));
     if (large === undefined) return;
     const neededMs = ((endMs - large.beganMs) * large.bytes) / Math.max(large.confirmedBytes, quality.windowBytes);
-    // Hold such states back only if this one needed longer than the whole connection lasted, or has now failed twice in
-    // a row. Otherwise its transfer may just have begun shortly before the end.
+    // The connection has ended while a large state was being sent. Hold back states of that size only if this one would
+    // have needed longer than the whole connection lasted, or has now failed twice in a row. Otherwise its transfer may
+    // just have begun shortly before the end.
     if (neededMs > quality.ageMs || large.name === this.#lastName) {
       const trialMs = endMs + Math.min(TRIAL_MS.last, TRIAL_MS.first * 2 ** this.#trials++);
       this.#limit = { ...quality, bytes: Math.min(large.bytes, this.#limit?.bytes ?? Infinity), trialMs };
@@ -69,8 +74,9 @@ export class Cuts {
   }
 
   /**
-   * Chooses which of the waiting large states to send now, if any. When a retry of the states that were too large is
-   * due, they are tried in rotation, because one may compress far better than another.
+   * Chooses which of the `waiting` states, all larger than the window, to send now, if any. States of a size that an
+   * earlier connection failed to carry are held back until another trial is due. Each trial then takes the next of them
+   * in rotation, because one may compress far better than another.
    */
   choose<T extends { readonly bytes: number }>(waiting: readonly T[], now: Quality, nowMs: number): T | undefined {
     if (this.#limit !== undefined && isBetter(now, this.#limit)) this.#limit = undefined;

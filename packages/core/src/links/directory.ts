@@ -9,18 +9,21 @@ import { linkNameProblem } from "./link.js";
 
 export interface ToldInstance {
   readonly instance: number;
-  /** The number of links between the sender of this message and the instance's site. */
+  /**
+   * Sites tell each other to which site each node instance belongs. This is how many links lie between the site that
+   * tells it and the instance's own site: 0 for one of its own members.
+   */
   readonly hops: number;
   /**
-   * The name of the instance's site. It is empty if `hops` is 0, because the receiver has its own name for the sending
-   * site.
+   * The name of the site to which this node instance belongs. It is empty for the sending site's own members (`hops` is
+   * 0), because the receiver has its own name for that site.
    */
   readonly site: string;
 }
 
 /**
- * What this site has heard about an instance: the name of its site, that site's distance in links, and the link over
- * which this was heard.
+ * What this site has heard about a node instance of another site: that site's name, how many links away it is, and the
+ * link over which this was heard.
  */
 export interface Naming {
   readonly site: string;
@@ -29,16 +32,16 @@ export interface Naming {
 }
 
 /**
- * Limits on the directory of instances and their sites. Instances beyond `ofLinkMax` (for one link) or `namesMax` (in
- * total) get no site name. `hopsMax` limits the distance, which also stops an entry from circulating forever in a cycle
- * of links.
+ * Limits on the directory that tells to which site each node instance belongs. Instances beyond `ofLinkMax` (heard of
+ * over one link) or `namesMax` (in total) get no site name. `hopsMax` limits over how many links an entry is passed on,
+ * which also stops it from circulating forever in a cycle of links.
  */
 export const directoryLimits = { ofLinkMax: 2_048, namesMax: 8_192, hopsMax: 16 } as const;
 
 /**
- * Whether the newly `heard` site of an instance replaces the `known` one. A linked site may always correct what it said
- * itself. It overrides what came over another link only if it is closer to the instance's site, or if that link no
- * longer exists.
+ * Whether what was just `heard` about the site of a node instance replaces what was `known` about it. If both came over
+ * the same link, the newer report wins. Otherwise `heard` wins only if it came over fewer links from the instance's
+ * site, or if the link over which `known` came no longer exists.
  */
 export function replaces(heard: Naming, known: Naming, isKnownLinked: boolean): boolean {
   if (heard.link === known.link) return heard.site !== known.site || heard.hops !== known.hops;

@@ -9,7 +9,11 @@ import { bootOf, feedNumber, type Cursor } from "./feed.js";
 type Shown = Pick<Cursor, "end" | "mark">;
 
 export interface FeedHistory {
-  /** The first start that is still remembered. Cursors from earlier starts cannot be checked, and are accepted. */
+  /**
+   * A member records how far it has served its change feed in each of its recent starts, and checks other sites'
+   * cursors against that. This is the earliest start that is still recorded. Cursors from earlier starts cannot be
+   * checked, and are accepted.
+   */
   readonly fromBoot: number;
   readonly starts: readonly Shown[];
 }

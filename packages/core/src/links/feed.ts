@@ -32,22 +32,23 @@ export const feedCursor = fields({
   instance: u48,
   bucket: string,
   /**
-   * Counts the times that the feed was read again from its beginning. It rises when an operator asks for a resync, or
-   * when the reading site has lost data.
+   * How many times the reading of this change feed has started over from its beginning. It rises when an operator asks
+   * for all keys to be sent again (a resync), or when the site that receives them has lost data.
    */
   pass: u32,
   reached: feedNumber,
   /**
-   * `end` is the feed's last number when this cursor was read, and `mark` is the random number that the member drew at
-   * that start. A member that runs on an old copy of its data directory does not know them, and is detected by that.
+   * `end` is the last number that the change feed had when it was read up to this cursor. `mark` is the random number
+   * that the feed's member had drawn when its process started. Both come back with the cursor when the other site
+   * resumes. A member that does not recognize them must be running on an old copy of its data directory.
    */
   end: feedNumber,
   mark: u48,
   /** How many entries have been read since the feed was last read from its beginning. */
   count: mapped(u48, (count: number) => Math.min(count, 2 ** 47), Number),
   /**
-   * The ranges of feed numbers beyond `reached` that were already replicated. If there are any, `end` and `mark` come
-   * from the read that got furthest.
+   * The ranges of feed numbers beyond the cursor's number, `reached`, that were already replicated. If there are any,
+   * the cursor's `end` and `mark`, which identify a read of the feed, come from the read that got furthest.
    */
   spans: unsent<readonly Span[]>(),
 });
@@ -66,8 +67,8 @@ export function feedName({ instance, bucket }: Pick<Cursor, "instance" | "bucket
 }
 
 /**
- * Keeps the furthest cursor of each feed. There can be several for one feed, because two connections of the same link
- * may both save positions.
+ * Returns only the furthest of the given cursors for each change feed. There can be several for one feed, because two
+ * connections of the same link may both save positions.
  */
 export function furthest(cursors: Iterable<Cursor>): Cursor[] {
   const found = new Map<string, Cursor>();

@@ -21,14 +21,17 @@ export const linkLimits = {
    */
   frameBytesMax: 64 * KIB,
   /**
-   * The maximum size of a message. One that contains states may be larger, because their size was announced in the
-   * offer.
+   * The maximum size of a message between linked sites. A message that contains states may be larger, because their
+   * size was announced when their keys were offered.
    */
   messageBytesMax: 2 * MIB,
   /** A batch has at most `batchKeysMax` keys and `batchBytesMax` bytes, unless it consists of a single larger state. */
   batchKeysMax: 512,
   batchBytesMax: MIB,
-  /** In each direction, at most `batchesMax` batches and `windowBytesMax` bytes may be unconfirmed. */
+  /**
+   * In each direction of a link, at most `batchesMax` batches of keys and `windowBytesMax` bytes may have been sent
+   * without a confirmation from the other site.
+   */
   batchesMax: 16,
   windowBytesMax: 4 * MIB,
   /**
@@ -36,11 +39,15 @@ export const linkLimits = {
    * `ofAllLinks` between them, and each gets between `least` and `most`.
    */
   backlogKeys: { most: 4_096, least: 256, ofAllLinks: 32_768 },
-  /** The maximum number of cursors in a position, which has one for each bucket and member. */
+  /**
+   * The maximum number of cursors in a site's position. A position has one cursor for each change feed, that is for
+   * each linked bucket at each member of the other site.
+   */
   cursorsMax: 8_192,
   /**
-   * The maximum number of spans (replicated ranges beyond a cursor) in all cursors of a position. Further spans are not
-   * saved, so their keys are offered again after a reconnect.
+   * A cursor in a change feed may list *spans*: later ranges of the feed that are already replicated. This is the
+   * maximum number of spans in all cursors of a position. Further spans are not saved, so their keys are offered again
+   * after a reconnect.
    */
   spansMax: 16_384,
   failedKeysShown: 5,
@@ -60,8 +67,9 @@ export const linkLimits = {
     textBytes: 8 * KIB,
   },
   /**
-   * Rate limits on the other site's frames, checkpoints and connection attempts, far above what a correct site causes.
-   * Frames of the maximum size are not counted. Connection attempts are limited because each may store a new pairing.
+   * Rate limits on the frames, checkpoints (requests to save a position) and connection attempts that come from the
+   * other site. They are far above what a correct site causes. Frames of the maximum size are not counted. Connection
+   * attempts are limited because each may make this site store a new pairing.
    */
   frameRate: { atOnce: 10_000, perSecond: 2_000 },
   checkpointRate: { atOnce: 50, perSecond: 10 },

@@ -25,8 +25,9 @@ export interface LinkTerms extends Narrowing {
   readonly secret: string;
   readonly keepDeletesMs: number;
   /**
-   * `tokenAt` is the timestamp at which the link's token was last set. `mergeAt` is that of the last `--merge`, or 0 if
-   * there was none.
+   * `tokenAt` is the timestamp at which the link's token was last set. `mergeAt` is the timestamp at which an operator
+   * last gave the option `--merge`, or 0 for never. That option lets the sites pair anew and merge the data that both
+   * already have.
    */
   readonly tokenAt: number;
   readonly mergeAt: number;
@@ -34,7 +35,8 @@ export interface LinkTerms extends Narrowing {
 }
 
 /**
- * Identifies one end of a link: the cluster's id, that site's id for the link, and the timestamp of its last `--merge`.
+ * Identifies one end of a link: the cluster's id, that site's id for the link, and when its operator last gave the
+ * option `--merge`, which lets the sites pair anew and merge their existing data.
  */
 export interface LinkSide {
   readonly cluster: string;
@@ -49,7 +51,10 @@ export interface LinkSide {
 export interface Pairing {
   readonly own: LinkSide;
   readonly other: LinkSide;
-  /** The timestamp (`LinkTerms.tokenAt`) of the token that the calling site used to connect. */
+  /**
+   * Identifies the token with which the calling site has connected under this pairing, by the time at which that token
+   * was set (`LinkTerms.tokenAt`).
+   */
   readonly tokenAt: number;
 }
 
@@ -63,7 +68,10 @@ export interface LinkParts {
    * come from (sources.ts).
    */
   readonly sources: readonly string[];
-  /** How often members of this site have lost records. */
+  /**
+   * How often members of this site have lost records, for example through damage. When this count rises, the other site
+   * offers all its keys again.
+   */
   readonly losses: number;
   /** Whether the link was removed. That is permanent: a link that is created again gets a new id. */
   readonly removed: boolean;
@@ -75,14 +83,16 @@ export interface SiteLink extends Partial<LinkParts> {
 }
 
 /**
- * The `mergeAt` of a link that an application, rather than an operator, has created for buckets that already contain
- * data. It is lower than any real timestamp, so it never replaces an existing pairing.
+ * A link's `mergeAt` is the time at which an operator last allowed the sites to pair anew and merge their existing
+ * data. It has this value if an application, rather than an operator, has created the link for buckets that already
+ * contain data. The value is lower than any real timestamp, so such a link never replaces an existing pairing.
  */
 export const FIRST_MERGE = 1;
 
 /**
- * The advice for a read-only link that has diverged: copy the calling site again. Such a link can't merge the two
- * sites, because the inviting site would never get the data that only the caller has.
+ * The advice to operators when the sites of a read-only link have diverged: replace the calling site's data with a new
+ * copy from the inviting site. Such a link can't merge the two sites' data, because it never sends anything to the
+ * inviting site.
  */
 export const COPY_ANEW = advice.copySiteAnew("calling");
 
@@ -118,8 +128,8 @@ export function isReadOnlyCaller(link: SiteLink): boolean {
 }
 
 /**
- * Returns the chain of sites that the bucket's settings come from. It is empty unless the bucket takes its settings
- * from this link.
+ * A linked bucket takes its settings from the inviting site, which may in turn take them from another site. Returns
+ * that chain of sites for the bucket. It is empty unless the bucket takes its settings over this link.
  */
 export function sourcesOf({ terms, sources }: SiteLink, bucket: string): string {
   return sources?.[terms.buckets.indexOf(bucket)] ?? "";

@@ -59,15 +59,18 @@ const hello: Field<{ greeting: Greeting; wallMs: number; revision?: number }> = 
  */
 const messages = {
   /**
-   * The greeting. The calling site sends its greeting first. One with an empty `side.link` is a probe, which only asks
-   * for the other site's greeting.
+   * A site's greeting on a link's connection. The calling site sends its greeting first. A greeting with an empty link
+   * id (`side.link`) is a probe: it does not start replication, and only asks for the other site's greeting.
    */
   hello,
-  /** Says where to resume: the cursors in the receiver's change feeds that the sender has saved. */
+  /**
+   * Tells the other site where to resume sending. It contains the cursors that this site has saved for the other site's
+   * change feeds.
+   */
   resume: endingWithSpans(fields({ cursors: cursorList })),
   /**
-   * Says that the cursors from the other site's `resume` are valid for this site's change feeds. Replication begins
-   * when both sites have sent this.
+   * Says that this site has checked the cursors from which the other site wants to resume (its `resume` message), and
+   * that they are valid for this site's change feeds. Replication begins when both sites have sent this.
    */
   ready: fields({}),
   halt: fields({ state: oneOf(haltStates), reason: text }),
@@ -79,11 +82,14 @@ const messages = {
   wanted: fields({ batch: uvarint, places: list(uvarint, batchKeysMax) }),
   states: fields({
     batch: uvarint,
-    /** One state for each index in the `wanted` message. It is empty if there is nothing to store. */
+    /**
+     * One encoded state for each offered key that the other site has asked for in `wanted`, in the same order. An entry
+     * is empty if there is nothing to store for its key.
+     */
     bodies: list(blob, batchKeysMax),
     /**
-     * The digests of the sent states that a majority of the sender's owners have on disk. The receiver need not offer
-     * these back.
+     * The digests of those states in this message that a majority of their owners at the sending site have on disk.
+     * After storing them, the receiving site need not offer these states back.
      */
     kept: mapped(
       list(u64, batchKeysMax),
@@ -96,7 +102,10 @@ const messages = {
   /** Asks the other site to save its position in the sender's change feeds. It also serves as the heartbeat. */
   checkpoint: endingWithSpans(
     fields({
-      /** The cursors that have moved since the last checkpoint. */
+      /**
+       * The cursors in the sending site's change feeds that have moved since its last `checkpoint` message. The
+       * receiving site saves them.
+       */
       cursors: cursorList,
       /** The instance ids of nodes that are no longer members of the sending site. Their cursors can be dropped. */
       gone: list(u48, cursorsMax),
@@ -110,19 +119,20 @@ const messages = {
   ),
   saved: fields({ wallMs: u48, monotonicMs: u48 }),
   /**
-   * Tells which site each node instance belongs to (directory.ts). The first such message has all known instances, and
-   * later ones only the new instances.
+   * Tells which site each node instance belongs to, so that a conflicting value can be shown with the site that wrote
+   * it (directory.ts). The first such message has all known instances, and later ones only the new instances.
    */
   sites: fields({ instances: list({ write: writeTold, read: readTold }, directoryLimits.ofLinkMax) }),
   /**
-   * The next bytes of a large `states` message, which is split so that other messages can be sent in between. Here
-   * `batch` is the number of the piece.
+   * The next piece of a large `states` message, which is split so that other messages can be sent in between. The field
+   * `batch` numbers the pieces here, and does not refer to a batch of keys.
    */
   piece: fields({ batch: uvarint, bytes: blob }),
   got: fields({ batch: uvarint }),
   /**
-   * The first few keys that the sender is holding back because they are too large for the connection. The receiver only
-   * shows them in its status. The message is sent whenever these keys change.
+   * The first few keys that the sending site is holding back, because their states are too large to arrive before the
+   * connection breaks. The receiving site only shows them in the link's status. The message is sent whenever these keys
+   * change.
    */
   held: fields({ keys: list(offered, failedKeysShown) }),
 };
@@ -149,7 +159,10 @@ export function readLinkMessage(reader: Reader): LinkMessage {
   return message as LinkMessage;
 }
 
-/** Extends the encoding of a value with `cursors`, so that the cursors' spans are written after all other fields. */
+/**
+ * Wraps the encoding of a value that has `cursors`. Each cursor's `spans`, the later ranges of its change feed that are
+ * already replicated, are then written after all other fields, where release 0.3 does not look.
+ */
 export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] }>(field: Field<T>): Field<T> {
   return {
     write(writer, value) {

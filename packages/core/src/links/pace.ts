@@ -7,9 +7,9 @@ import { linkLimits } from "./limits.js";
 
 export const WINDOW_BYTES = { least: 1_024, first: 8_192 } as const;
 /**
- * The window is sized to the bytes that the connection delivers in `roundTrips` round trips plus `ms`. The extra time
- * is there because a response waits for the other site's disk, and may be queued behind the states that that site
- * sends.
+ * A link's window is sized to the bytes that its connection delivers in the time of `roundTrips` round trips plus `ms`
+ * milliseconds. The extra time is needed because a confirmation waits for the other site's disk, and may be queued
+ * behind the states that the other site is sending.
  */
 const SPAN = { roundTrips: 3, ms: 1_500 };
 
@@ -45,14 +45,16 @@ export class Pace {
       const tookMs = Math.max(1, nowMs - sentMs);
       this.responded(tookMs);
       this.#confirmedBytes += bytes;
-      // The smallest window cannot cause a queue. So a slow response now means that the network path has become longer
-      // or a disk slower, and sending less would not help. Raise the round-trip estimate instead.
+      // With the smallest window, this site cannot be congesting the connection. So a slow confirmation now means that
+      // the network path has become longer or a disk slower, and sending less would not help. Raise the round-trip
+      // estimate instead.
       if (window === WINDOW_BYTES.least) this.roundTripMs = Math.max(this.roundTripMs, tookMs / 2);
       const rate = (this.#confirmedBytes - before) / tookMs;
       const spanMs = SPAN.roundTrips * this.roundTripMs + SPAN.ms;
       if (tookMs > 0.7 * spanMs) this.bytesPerSecond = 1_000 * rate;
-      // Only a slow response shrinks the window: a low rate with a quick response just means that little was sent. The
-      // window grows gradually, because a connection may allow short bursts above its sustained rate.
+      // The window shrinks only after a slow confirmation: a low throughput with a quick confirmation just means that
+      // little was sent. The window grows gradually, because a connection may allow short bursts above its sustained
+      // rate.
       const next =
         tookMs > spanMs
           ? Math.min(window, Math.max(rate * spanMs, window - bytes / 2))

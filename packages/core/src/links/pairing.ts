@@ -51,9 +51,9 @@ export function sideOf({ id, terms }: SiteLink, cluster: string): LinkSide {
 }
 
 /**
- * Decides under which pairing the link continues with the site that sent this greeting. It returns the stored pairing,
- * or a new one, for which all change feeds are read from their beginning. It returns a `Halt` if the sites must not
- * exchange states.
+ * Decides, from the other site's greeting, under which pairing the link continues. It returns the stored pairing, or a
+ * new one, for which all change feeds are read from their beginning. If the sites must not exchange states, it returns
+ * a `Halt` with the reason.
  */
 export function pair(link: SiteLink, cluster: string, { side: other, isPaired }: Greeting): Pairing | Halt {
   const { pairing: known, terms } = link;
@@ -68,12 +68,13 @@ export function pair(link: SiteLink, cluster: string, { side: other, isPaired }:
     return fresh;
 
   const isSameCluster = other.cluster === known.other.cluster;
-  // An application that starts on a data directory from before the link existed creates the link again, with an
-  // automatic merge. No person has asked to merge that old data, so it must not replace the pairing (I656).
+  // An application that starts on a copy of its data directory from before the link existed creates the link again. It
+  // also asks automatically for its existing keys to be merged with this site's (`FIRST_MERGE`). No person has decided
+  // to bring that old data back, so the new link must not replace the pairing (I656).
   if (isSameCluster && other.link !== known.other.link && other.mergeAt === FIRST_MERGE)
     return diverged("the calling site has made the link again with keys in its buckets, as on an old copy of its data");
-  // The calling site has created a new link, which requires empty buckets there. So it has no old data, and pairing
-  // again is safe.
+  // The calling site has created a new link, without asking to merge existing data, which it can only do for empty
+  // buckets. So it has no old data to bring back, and a new pairing is safe.
   if (!isCalling(link) && !isPaired && other.link !== known.other.link) return fresh;
   if (known.own.cluster !== cluster) return diverged(`${siteText(link, true)} was restored from a backup`);
   if (!isSameCluster) return diverged(`${siteText(link, false)} was restored from a backup, or is another cluster`);
@@ -90,9 +91,9 @@ export const TOKEN_TAKEN: Halt = {
 };
 
 /**
- * Whether a different cluster is calling with a token that is already in use. It needs a new token, or it would
- * displace the cluster that is paired. A caller that was restored from a backup has a new cluster id but the same link
- * id, and is not treated as a different cluster.
+ * At the inviting site: whether the calling site uses a token with which a different cluster has already paired. The
+ * caller then needs a token of its own, or it would displace that cluster. The paired cluster itself, restored from a
+ * backup, has a new cluster id but the same link id, and does not count as different.
  */
 export function isTokenTaken(link: SiteLink, { side, isPaired }: Pick<Greeting, "side" | "isPaired">): boolean {
   const { pairing: known, terms } = link;
@@ -101,8 +102,9 @@ export function isTokenTaken(link: SiteLink, { side, isPaired }: Pick<Greeting, 
 }
 
 /**
- * Returns the `diverged` halt if this site was restored from a backup since the link was paired. A site can tell that
- * from its new cluster id without connecting, so a test restore never contacts the other site.
+ * If this site was restored from a backup since the link was paired, returns the `Halt` that stops the link as
+ * `diverged` until an operator acts. A restore gives the site a new cluster id, so it can tell that without connecting.
+ * A restore that is only a test therefore never contacts the other site.
  */
 export function restoredHalt(link: SiteLink, cluster: string): Halt | undefined {
   const own = link.pairing?.own;

@@ -13,8 +13,8 @@ import { isExpired } from "../versions/sibling.js";
  * in `held` that the sending site has already reaped. Merging the result then removes them.
  */
 export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number): KeyState {
-  // If the arrived state has no version that is new here, it may just be an old state that a later one has overtaken.
-  // The tombstones must then stay.
+  // The state from the other site has no version that is new here. So it may just be an old state that arrives late,
+  // and does not show that the other site has reaped this site's tombstones. They must stay.
   if (arrived.siblings.every(({ dot }) => held.vector.covers(dot))) return arrived;
   const reaped = held.siblings.filter(
     (each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot),
@@ -24,8 +24,9 @@ export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number
 }
 
 /**
- * Whether the tombstone in `held` would hide the live value in `arrived` after a merge. Extending the version vector
- * cannot prevent that if the tombstone covers the value (as after another link's `--merge`), or wins by its timestamp.
+ * Whether merging would let the tombstone in this site's state, `held`, hide the live value in the state that has
+ * `arrived` from another site. `replacingReaped` cannot prevent that if the tombstone's clock covers the value (as
+ * after another link's `--merge`), or if the tombstone wins by last-write-wins.
  */
 export function isHiddenBy(held: KeyState, arrived: KeyState, mode: ConflictMode, nowMs: number): boolean {
   return !isDead(arrived, nowMs) && isDead(merge(held, arrived, mode), nowMs);

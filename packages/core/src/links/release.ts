@@ -1,7 +1,9 @@
 /**
- * Tracks up to which sequence number a link has *released* one change feed, which allows the tombstones up to that
- * number to be reaped (I648). The other site must have confirmed the number twice, `keepDeletes` apart. So nothing is
- * released while that site is unreachable, or after it has lost data.
+ * A link keeps a tombstone from being reaped until the other site has it. This file tracks the feed number up to which
+ * a link has *released* the tombstones of one change feed for reaping (I648).
+ *
+ * A number is released when the other site has confirmed it twice, with at least the link's setting `keepDeletes`
+ * between the two times. So nothing is released while that site is unreachable, or after it has lost data.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
@@ -9,7 +11,9 @@ import { feedNumber, type Cursor, type FeedNumber } from "./feed.js";
 
 interface Confirmed {
   readonly number: FeedNumber;
-  /** When the other site confirmed `number`, in milliseconds since the epoch. */
+  /**
+   * When the other site first confirmed that it has the change feed up to `number`, in milliseconds since the epoch.
+   */
   readonly atMs: number;
 }
 
@@ -17,28 +21,32 @@ export interface Release {
   readonly pass: number;
   readonly released: Confirmed;
   /**
-   * The numbers that the other site has confirmed once, and that wait for their second confirmation. The oldest is
-   * first.
+   * The tombstones up to a feed number may be reaped only when the other site has confirmed that number twice, some
+   * time apart. These are the numbers that it has confirmed once so far, the oldest first.
    */
   readonly pending: readonly Confirmed[];
 }
 
 export const NO_RELEASE: Release = { pass: 0, released: { number: 0n, atMs: 0 }, pending: [] };
 
-/** At most this many confirmations are recorded during one `keepDeletes` period. */
+/**
+ * A feed number that the other site has confirmed is remembered for the link's `keepDeletes` period, after which its
+ * tombstones may be reaped. At most this many numbers are remembered in each period, which keeps the stored list short.
+ */
 export const STEPS = 8;
 
 /**
- * Whether the other site's `saved` cursor is before the released number. That site then lacks changes whose tombstones
- * may already have been reaped here.
+ * Whether the cursor that the other site has `saved` is before the feed number up to which this site has allowed
+ * tombstones to be reaped. The other site may then have missed deletes that can no longer be sent.
  */
 export function isBehind({ pass, released }: Release, saved: Cursor): boolean {
   return saved.pass <= pass && (saved.pass < pass ? 0n : saved.reached) < released.number;
 }
 
 /**
- * Updates a feed's release after the other site has confirmed the cursor `saved`. A number that was first confirmed at
- * least `keepMs` ago becomes released. Returns `release` itself if nothing changes.
+ * Advances the feed number up to which the tombstones of a change feed may be reaped, after the other site has
+ * confirmed the cursor `saved`. It advances to a number that `saved` includes, and that the other site first confirmed
+ * at least `keepMs` ago. Returns `release` itself if nothing changes.
  */
 export function afterConfirming(release: Release, saved: Cursor, nowMs: number, keepMs: number): Release {
   if (saved.pass < release.pass) return release;

@@ -1,7 +1,8 @@
 /**
- * Handles *rivals*: two links that cannot both exist, because they have the same name, or both call another site for
- * the same bucket. A member may store a link, and then crash or be partitioned away before the others hear of it. The
- * operator repeats the command at another member, and the first link reappears later.
+ * Handles *rivals*: two links of this site that cannot both exist, because they have the same name, or because this
+ * site is the calling site of both for the same bucket. They arise if a member stores a link, and then crashes or is
+ * cut off by a network partition before the others hear of it. The operator repeats the command at another member, and
+ * the first link reappears later.
  */
 import { isCalling, type SiteLink } from "./link.js";
 
@@ -11,8 +12,9 @@ export function areRivals(a: SiteLink, b: SiteLink): boolean {
 }
 
 /**
- * Returns the rival link that is used instead of `link`, if any: a rival that is already paired with another site, or
- * else a newer one. A paired link is never replaced, because a majority of the members have stored its pairing.
+ * Returns the link that is used instead of `link`, if any. It is chosen from the links that conflict with `link` (its
+ * rivals, such as one with the same name): one that has a pairing, or else a newer one. A link that has a pairing is
+ * never replaced, because a majority of the members have stored that pairing.
  */
 export function successorOf(link: SiteLink, all: readonly SiteLink[]): SiteLink | undefined {
   if (link.pairing !== undefined) return undefined;
@@ -21,8 +23,9 @@ export function successorOf(link: SiteLink, all: readonly SiteLink[]): SiteLink 
 }
 
 /**
- * Whether `link` can be removed permanently, because `successor` is both paired and newer. An older successor is not
- * enough: it may have been removed already, without this member having heard of that yet.
+ * Whether `link` can be removed permanently in favour of `successor`, a conflicting link that is used instead of it.
+ * That requires `successor` to have a pairing and to be the newer one. An older successor is not enough: it may have
+ * been removed already, without this member having heard of that yet.
  */
 export function isAbandoned(link: SiteLink, successor: SiteLink): boolean {
   return successor.pairing !== undefined && isNewer(successor, link);

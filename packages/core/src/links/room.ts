@@ -4,41 +4,58 @@
  * never waits for the batches of much slower links (I1063).
  */
 
-/** A batch's request for memory. */
+/** A request for memory from the budget that all links of a node share, for the states of one batch of keys. */
 export interface Claim {
   readonly link: string;
   readonly bytes: number;
   /** Called when the memory has been granted. */
   readonly run: () => void;
-  /** Asks the link to give the memory up, because the claim has stayed too long in a lane that another link needs. */
+  /**
+   * Asks the link to give this memory up, because it has held it for too long, and another link's batch is waiting for
+   * the same part of the budget.
+   */
   readonly evict: () => void;
 }
 
 interface Lane {
   readonly rule: (typeof LANES)[number];
-  /** The claims in this lane, each with the time at which its memory was granted. */
+  /**
+   * The requests for memory (claims) that this part of the budget has granted, each with the time at which it was
+   * granted.
+   */
   readonly claims: Map<Claim, number>;
   bytes: number;
   /**
-   * Each lane admits one claim beyond its budget, so that even a claim larger than the lane can run. This is that
-   * claim, and it is not counted in `bytes`.
+   * Each lane (a part of the links' memory budget) grants one request for memory beyond its size, so that even a batch
+   * larger than the whole lane can run. This is that request. It is not counted in `bytes`.
    */
   beside: Claim | undefined;
   /**
-   * True while a claim is waiting for space in this lane. No other claim is then admitted within the budget, so that
-   * smaller ones cannot starve it.
+   * True while a request for memory is waiting for space in this lane, a part of the links' memory budget. No later
+   * request then gets memory that is freed in the lane, so that small requests cannot starve a large one.
    */
   isAwaited: boolean;
 }
 
-/** What has been observed about how long one link's batches hold their memory. */
+/**
+ * What has been observed about how long one link's batches of keys hold the memory that they are granted. It decides
+ * which lane, or part of the memory budget, the link's next batches may use.
+ */
 interface Habit {
-  /** For each lane, the claim size from which this link's batches are expected to exceed the lane's time limit. */
+  /**
+   * Each lane, or part of the links' memory budget, limits how long a batch may hold memory. For each lane, this is the
+   * size from which this link's batches are expected to take longer than that, and so must use a lane for slower
+   * batches.
+   */
   readonly limits: number[];
-  /** The throughput of the link's last claim; 0 if that claim took longer than the fastest lane allows. */
+  /**
+   * The throughput of the link's last batch: its size, divided by how long it held its memory. It is 0 if the batch
+   * held the memory for longer than the shortest time limit in `LANES`.
+   */
   bytesPerMs: number;
   /**
-   * The link's current small claim, if any. Each link may have one, which is granted at once and belongs to no lane.
+   * Each link may have one small request for memory that is granted at once, outside the budget that the links share.
+   * This is the link's current one, if any, with the time at which it was granted.
    */
   small: { readonly claim: Claim; readonly sinceMs: number } | undefined;
 }
@@ -48,7 +65,10 @@ const LANES = [
   { share: 0.25, stayMs: 15_000 },
   { share: 0.5, stayMs: Infinity },
 ] as const;
-/** Each link may always have one claim of up to this size, however full the lanes are. */
+/**
+ * Each link may always have memory for one batch of up to this size, however much of the links' shared budget is in
+ * use.
+ */
 const SMALL_BYTES = 16 * 1024;
 
 export class Room {
@@ -71,8 +91,8 @@ export class Room {
   ) {}
 
   /**
-   * Requests memory for `claim`. Before the claim can run, `keep` is called with a function that frees the memory, or
-   * cancels the request if it is still waiting.
+   * Requests memory for a link's batch, and calls `claim.run` when it is granted. First it passes a function to `keep`,
+   * with which the caller later frees the memory, or cancels the request if it is still waiting.
    */
   take(claim: Claim, keep: (free: () => void) => void): void {
     this.#waiting.add(claim);
@@ -85,8 +105,9 @@ export class Room {
   }
 
   /**
-   * Moves claims that have held their memory for too long to slower lanes, or evicts them if they block another link.
-   * It must be called periodically.
+   * Must be called periodically. The memory budget is divided into lanes, each with a limit on how long a batch may
+   * hold memory. A batch that has exceeded its lane's limit moves to a lane with a longer one. If none has space, and
+   * another link is waiting for its lane, the batch is eventually evicted.
    */
   tend(): void {
     const nowMs = this.clock.monotonicMs();
@@ -130,8 +151,8 @@ export class Room {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        // The slower lanes admit claims in the order of arrival. In the fastest lane, the links with the highest
-        // throughput go first.
+        // Grant memory to the waiting requests. The lanes (parts of the budget) for slow batches serve them in the
+        // order of arrival. In the lane for the fastest batches, the links with the highest throughput go first.
         for (const lane of this.#lanes) lane.isAwaited = false;
         for (const claim of this.#waiting) this.#place(claim, 1);
         const rate = ({ link }: Claim): number => this.#habitOf(link).bytesPerMs;
@@ -161,8 +182,9 @@ export class Room {
   }
 
   /**
-   * Returns the slowest lane, from index `fromLane` on, that can admit the claim. Each lane has one slot beyond its
-   * budget (`beside`), and a link may occupy such a slot in only one lane.
+   * Chooses the lane (a part of the memory budget) that can grant this request for memory: among those from index
+   * `fromLane` on, the one for the slowest batches. A full lane can still grant one request beyond its size (`beside`),
+   * but a link may use that exception in only one lane at a time.
    */
   #laneFor(claim: Claim, fromLane: number): Lane | undefined {
     const isBeside = this.#lanes.some(({ beside }) => beside !== claim && beside?.link === claim.link);
@@ -193,7 +215,10 @@ export class Room {
   }
 }
 
-/** Removes the claim from the lane, and returns the time at which its memory was granted. */
+/**
+ * Removes a granted request for memory from its lane (a part of the memory budget), and returns the time at which it
+ * was granted.
+ */
 function leave(lane: Lane, claim: Claim): number {
   const sinceMs = lane.claims.get(claim) as number;
   lane.claims.delete(claim);

@@ -19,18 +19,19 @@ export function sourcesThrough(sources: string, cluster: string): string {
 }
 
 /**
- * Returns the chain of sources to store for a bucket, after the called site has reported the chain `told`. `known` is
- * the chain stored so far. An empty result means that this site keeps its own settings, because it is in a cycle of
- * links.
+ * A bucket's *sources* are the chain of sites through which its settings have come. Returns the chain that this site
+ * must store, after the inviting site has reported the chain `told`. `known` is the chain stored so far. An empty
+ * result means that this site keeps its own settings, because it is in a cycle of links.
  */
 export function sourcesAfter(known: string, told: string, cluster: string): string {
   const own = tagOf(cluster);
   const tags = tagsIn(told);
   if (!tags.includes(own)) return told;
   const ring = tags.slice(tags.lastIndexOf(own) + 1);
-  // The settings have come full circle. If this site has not adopted them so far, it keeps its own. But if several
-  // sites closed the cycle at the same time, all of them have adopted settings. Then only the one with the lowest tag
-  // stops.
+  // This site is itself in the chain of sites through which the bucket's settings have come, so the links form a cycle.
+  // One site in it must keep its own settings. That is this site if it has not adopted the other site's settings so
+  // far. If several sites closed the cycle at the same time, all have adopted settings already. Then only the site with
+  // the lowest tag (the end of its cluster id) stops adopting them.
   return known === "" || ring.every((tag) => own < tag) ? "" : ring.join("");
 }
 

@@ -1,6 +1,7 @@
 /**
- * A *span* is a range of a change feed, beyond the feed's cursor, whose keys have already been replicated. Spans
- * preserve the progress made within a page, and beyond a key that holds the cursor back (I1061).
+ * A *span* is a range of a change feed, beyond the feed's cursor, whose keys have already been replicated. The cursor
+ * moves only by whole pages of entries, and cannot pass a key that keeps failing. Spans record the progress beyond it,
+ * so that those keys are not offered again after a reconnect (I1061).
  */
 
 /**

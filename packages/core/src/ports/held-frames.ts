@@ -25,9 +25,9 @@ export class HeldFrames {
   }
 
   /**
-   * Buffers a message until the other side has proven that it is a member. All buffered messages must later fit into
-   * the connection's send queue, behind this side's last handshake message. A message that would exceed that is refused
-   * as `full`, and must be sent after the handshake.
+   * Buffers a message until the other side of the connection has proven that it is a member. All buffered messages must
+   * then fit into the connection's send queue, together with this side's last handshake message. A message for which
+   * there would be no room is refused as `full`, and must be sent after the handshake.
    */
   send(clusterId: bigint, envelope: Envelope): SendResult {
     const { frameBytesMax, queueBytesMax } = this.limits;
@@ -39,7 +39,10 @@ export class HeldFrames {
     return isTooLarge ? "too-large" : "full";
   }
 
-  /** Passes all frames on, in the order in which they were sent. */
+  /**
+   * Passes all buffered messages to `send`, in their original order. Call it once the other side of the connection has
+   * proven that it is a member.
+   */
   release(send: (clusterId: bigint, envelope: Envelope) => void): void {
     const parser = new FrameParser(allMessages, this.text, this.limits.frameBytesMax);
     parser.push(this.#writer.view(), ({ clusterId, envelope }) => send(clusterId, envelope));

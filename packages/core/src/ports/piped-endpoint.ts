@@ -45,8 +45,9 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     }
     const session = this.dial(to);
     if (session === undefined) return "closed";
-    // If a connection exists, its handshake was made under another cluster ID, so the new one replaces it. The old one
-    // is ended only after the new one is registered, so that its frames are not reported as lost.
+    // If there is still an open connection to this address, it was opened when this node had another cluster ID, so the
+    // new connection replaces it. The old one is ended only after the new one is registered. Otherwise its end would be
+    // reported as a loss of messages to that address.
     known?.pipe.end("replaced by a connection with a new greeting");
     return session.send(clusterId, envelope);
   }

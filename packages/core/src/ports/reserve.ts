@@ -2,14 +2,17 @@
 import type { Batch, Reserve } from "./storage.js";
 
 /**
- * How much of a nearly full disk's reserved space a write may use. `value` is for a write that adds data, which may use
- * none of it.
+ * Classifies a write by how much it may use of the space that the storage engine reserves on a nearly full disk. The
+ * class `value` is for a write that adds data, which may use none of that space.
  */
 export type WriteRank = Reserve | "value";
 
 const STRICTNESS: Readonly<Record<WriteRank, number>> = { start: 0, removal: 1, fact: 2, tombstone: 3, value: 4 };
 
-/** Of two ranks of writes, the one that is refused first as the disk fills up. */
+/**
+ * A write's rank says how much of a nearly full disk's reserved space it may use. Of two ranks, this returns the one
+ * whose writes are refused first as the disk fills up.
+ */
 export function stricter(a: WriteRank, b: WriteRank): WriteRank {
   return STRICTNESS[a] > STRICTNESS[b] ? a : b;
 }

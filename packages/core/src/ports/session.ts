@@ -54,7 +54,10 @@ export interface PipeHandler {
 
 /** What a session needs of its network. */
 export interface SessionOwner<P extends Pipe> extends Host {
-  /** Called when this side has accepted the other side's handshake. */
+  /**
+   * Called when this side of a connection has accepted the other side's greeting, and its proof of identity if one was
+   * required.
+   */
   greeted(session: Session<P>): void;
   /**
    * Messages that must be sent once on each connection to a member, before any further message. See
@@ -122,9 +125,9 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   /**
-   * Whether the other side may have acted on any message sent on this connection. That is not so if the messages were
-   * still buffered for the handshake, or if the other side refused the handshake, because it then ignores all that
-   * follows.
+   * Whether the other side may have acted on any message sent on this connection. It cannot have if the messages were
+   * still buffered here, waiting for the handshake to finish. Nor can it have if it refused the handshake, because it
+   * then ignores all that follows.
    */
   get mayHaveArrived(): boolean {
     return this.pipe.reached && this.#held === undefined && (this.isAdmitted || !this.#refused);
@@ -154,8 +157,9 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   }
 
   /**
-   * Sends a message, preceded by the owner's current `markers` if this connection has not carried them yet. If the
-   * other side still has to prove that it is a member, the message is buffered until it has.
+   * Sends a message on this connection. During a cluster backup, marker messages tell other members that this node has
+   * taken its snapshot (`SessionOwner.markers`). They are sent first, if this connection has not carried them yet. If
+   * the other side still has to prove that it is a member, the message is buffered until it has.
    */
   send(clusterId: bigint, envelope: Envelope): SendResult {
     const markers = this.owner.markers?.();
@@ -178,11 +182,12 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   reply(requestId: number, message: Message): void {
     const result = this.#send(requestId, message);
     if (result !== "full" && result !== "too-large") return;
-    // The side that opened the connection replies only to gossip. It must not send an error response instead, because
-    // the other side does not allow that message here, and would close the connection.
+    // The reply could not be sent, and would normally be replaced by an error response. But the side that opened the
+    // connection only ever replies to gossip. The other side does not accept an error response from it, and would close
+    // the connection.
     if (this.side === "opener") return;
-    // Send a failure instead. Otherwise the other side would wait until its deadline and consider this node
-    // unreachable.
+    // The reply is too large, or the send queue is full, so send a short error response instead. Otherwise the other
+    // side would wait until its deadline and consider this node unreachable.
     const { failure } =
       result === "full" ? fail("overloaded", UNREAD, "unknown") : fail("too-large", OVERSIZED, "unknown");
     if (this.#send(requestId, { kind: "failed", failure }) !== "taken") this.owner.replyLost(this, result);

@@ -22,7 +22,10 @@ export interface StoredRecord extends RecordKey {
 export interface IndexMarks {
   /** 64 bits: a hash of the record's content. */
   readonly digest: bigint;
-  /** One byte for the caller's own use, from 0 to 255. */
+  /**
+   * One byte, from 0 to 255, that the writer of a record may use as it likes. The store keeps it in its index, where it
+   * can be read without reading the record.
+   */
   readonly mark: number;
   /** A number for the caller's own use, from 0 to 65,535. A scan can be restricted to records with certain tags. */
   readonly tag: number;
@@ -37,9 +40,11 @@ export interface IndexEntry extends IndexMarks {
  * A storage engine reserves some space on a nearly full disk. This says why a write may use that reserve. As the disk
  * fills further, the kinds are refused in this order:
  *
- * - `tombstone`: the write deletes data, but may be larger than what it replaces, and there can be any number of them.
- * - `fact`: the node needs the write to keep up with its cluster, and such writes are few. Metadata has this rank.
- * - `removal`: the write adds nothing to the live data. Writes without a value have this rank.
+ * - `tombstone`: the write deletes a key. A tombstone may be larger than the record that it replaces, and there can be
+ *   any number of such writes.
+ * - `fact`: the node needs the write to keep up with its cluster, and such writes are few. Writes of metadata are of
+ *   this kind.
+ * - `removal`: the write adds nothing to the live data. Writes that remove a record are of this kind.
  * - `start`: the write records that the node has started or stopped.
  */
 export type Reserve = "tombstone" | "fact" | "removal" | "start";

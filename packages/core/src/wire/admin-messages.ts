@@ -16,8 +16,8 @@ export const adminMessages = declared({
     size: "any",
     ...fields({
       /**
-       * A hybrid logical clock timestamp that is higher than those of all writes that the responding member has
-       * coordinated.
+       * A timestamp from the responding member's hybrid logical clock. It is higher than the timestamps of all writes
+       * that this member has coordinated so far.
        */
       stamp,
       /** The buckets from the request's `deleted` list for which the responding member still has keys or settings. */

@@ -42,8 +42,9 @@ import { pageRequest } from "./page-request.js";
 const keyWithState = fields({
   key: string,
   /**
-   * The key's state, if a majority of its owners agree on it. Empty if the client must fetch this key with a separate
-   * get, because it has siblings, is large, will expire, or differs between its owners.
+   * The key's encoded state, in a page of a bucket's export, if a majority of its owners agree on it. It is empty if
+   * the client must fetch this key with a separate get, because the key has siblings, is large, will expire, or differs
+   * between its owners.
    */
   state: blob,
 });

@@ -20,7 +20,7 @@ export const cutMessages = declared({
     senders: ["member", "answering"],
     carries: "no-state",
     ...fields({
-      /** Identifies this cluster-wide snapshot. It is 48 random bits. */
+      /** Identifies the cluster-wide snapshot (the *cut*) that this message is about. It is 48 random bits. */
       cutId: u48,
       step: oneOf(cutSteps),
     }),
@@ -35,8 +35,8 @@ export const cutMessages = declared({
     size: "list",
     ...fields({
       /**
-       * The instance ids of the nodes from which the member received any message between the step `prepare` and its
-       * snapshot.
+       * In a cluster-wide snapshot, each member is first told to `prepare`, and later takes its own snapshot. These are
+       * the instance ids of the nodes from which the responding member received any message between those two moments.
        */
       heard: list(u48),
       /** The names of the members that the responding member knew when it took its snapshot. */

@@ -9,9 +9,9 @@ import type { Flat } from "./fields.js";
 /**
  * The role of one side of a connection, which determines the kinds of message that it may send.
  * - `stranger`: either side, before it has sent its greeting (`hello`).
- * - `challenged`: the side that has greeted, and must still prove its identity.
- * - `client`, `joiner` and `member`: the side that opened the connection, by the role in its greeting. A joiner is a
- *   node that asks to join the cluster.
+ * - `challenged`: the side that has sent its greeting, and must still prove its identity.
+ * - `client`, `joiner` and `member`: the side that opened the connection, by the role that it named in its greeting. A
+ *   joiner is a node that asks to join the cluster.
  * - `answering`: the side that accepted the connection, after its greeting. It sends responses and gossip.
  */
 export type Sender = "stranger" | "challenged" | "client" | "joiner" | "member" | "answering";

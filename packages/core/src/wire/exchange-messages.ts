@@ -6,7 +6,10 @@ import { MalformedError, type Reader } from "../base/bytes.js";
 import { declared, reply, request, type Described } from "./descriptor.js";
 import { blob, fields, flag, list, oneOf, optional, u64, u8, uvarint, type Field, type ValueOf } from "./fields.js";
 
-/** Identifies a node of the Merkle tree whose hash differs between the two replicas (merkle/prefix.ts). */
+/**
+ * Identifies a node of the Merkle tree whose hash differs between the two replicas in an anti-entropy exchange, by its
+ * level and its path from the root (merkle/prefix.ts).
+ */
 const branchNode = fields({
   level: u8,
   path: uvarint,
@@ -71,8 +74,9 @@ export const exchangeMessages = declared({
     carries: "no-state",
     ...fields({
       /**
-       * The partitions that `sum` covers, one bit each. If it is undefined, the receiver uses its own set of shared
-       * partitions, provided that this set has the hash `setHash`.
+       * The partitions whose Merkle tree roots were added up to give `sum`, one bit each. To save bytes, this may be
+       * undefined. The receiver then uses the partitions that it believes both members own, provided that their set has
+       * the hash `setHash`.
        */
       set: optional(blob),
       setHash: u64,
@@ -92,7 +96,8 @@ export const exchangeMessages = declared({
        */
       verdict: oneOf(["same", "differs", "busy", "other-set"]),
       /**
-       * The partitions that the responding member would compare, one bit each. Empty unless the verdict is `other-set`.
+       * The partitions whose Merkle trees the responding member would compare in this anti-entropy exchange, one bit
+       * each. It is empty unless they differ from the requester's (the verdict `other-set`).
        */
       set: blob,
     }),
@@ -122,8 +127,9 @@ export const exchangeMessages = declared({
     check: ({ hashes }, valid) => valid.hashes(hashes),
   }),
   /**
-   * One digest for each key hash in the `recheck` request, in the same order. A digest of 0 means that there is no
-   * record, or that the record is marked as reaped.
+   * The response to `recheck`, by which anti-entropy asks again for the digests of keys that differed. It has one
+   * digest for each key hash in the request, in the same order. A digest of 0 means that the key has no record, or only
+   * a tombstone that is already marked for removal.
    */
   rechecked: reply({ number: 65, size: "list", ...fields({ digests: list(u64) }) }),
   /** Sends states to merge, and asks for the states of other keys by their hashes. */
@@ -148,7 +154,9 @@ export const exchangeMessages = declared({
        * knows more than the request contained.
        */
       states: list(namedState),
-      /** False if some of the requested states did not fit into this response. */
+      /**
+       * False if some of the states that the anti-entropy request `merge` has asked for did not fit into this response.
+       */
       complete: flag,
     }),
     check: ({ states }, valid) => valid.ids(states),
@@ -168,7 +176,10 @@ export const exchangeMessages = declared({
       bytesSent: uvarint,
       /** When the last repair finished, in milliseconds since the epoch; 0 if none has finished. */
       finishedAt: uvarint,
-      /** `done` is the number of other owners that this repair has compared with so far, out of `total`. */
+      /**
+       * A requested repair runs anti-entropy with each other owner of this member's partitions. `done` is how many of
+       * them it has finished with so far, out of `total`.
+       */
       done: uvarint,
       total: uvarint,
     }),

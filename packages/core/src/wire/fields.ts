@@ -184,8 +184,9 @@ export function since<T>(first: number, field: Field<T>, before: NoInfer<T>): Fi
 }
 
 /**
- * An optional last field whose presence is shown by the frame's protocol version. It is written unless it is undefined.
- * If it is written, the descriptor's `protocol` must be `first`, which tells the decoder that the field is there.
+ * An optional last field of a message, whose presence is shown by the protocol version in the frame's header. The field
+ * is written unless it is undefined. A message that has it must be sent with the protocol version `first`, and one
+ * without it with a lower version. The message's descriptor must see to that, in its `protocol`.
  */
 export function announcedBy<T>(first: number, field: Field<T>): Field<T | undefined> {
   return since(first, { write: trailing(field).write, read: field.read }, undefined);

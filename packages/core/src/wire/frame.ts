@@ -67,7 +67,10 @@ export function isSpoken(protocol: number): boolean {
 }
 
 export interface Frame {
-  /** The sender's version of the protocol, if that is below {@link BASE_PROTOCOL}. */
+  /**
+   * The protocol version in this frame's header, if it is older than {@link BASE_PROTOCOL}, the version of release 0.2.
+   * Undefined for all other frames.
+   */
   readonly earlierProtocol?: number | undefined;
   readonly clusterId: bigint;
   readonly envelope: Envelope;

@@ -36,10 +36,10 @@ export interface Got {
   readonly received: number;
   readonly fallbacks: number;
   /**
-   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client need not
-   * cache them. In a last-write-wins bucket, their `changes` is `off`. If the bucket is linked to other clusters and
-   * the key has several versions, the JSON also has `sites`, the names of the clusters at which the versions were
-   * written.
+   * The settings that a client needs to merge the key's siblings: the bucket's `MergeSettings` as JSON, unless they are
+   * the defaults. They come with every read, so a client need not cache them. A last-write-wins bucket keeps no change
+   * records, so its setting for them, `changes`, is given as `off`. If the bucket is linked to other clusters and the
+   * key has several versions, the JSON also has `sites`, the names of the clusters at which the versions were written.
    */
   readonly merging?: string | undefined;
   /** If expired values were left out of `body`: the timestamp at which the newest of them was written. */

@@ -32,15 +32,19 @@ export interface Hello {
    * frame's header, because members of release 0.2 would refuse the frame.
    */
   readonly process: number;
-  /** The token of a client or a joining node. From a member, the proof that it has the members' shared key. */
+  /**
+   * What the sender of a greeting authenticates with. From a client or a joining node, it is a token. From a member, it
+   * is a proof that the member has the secret key which all members share.
+   */
   readonly credential?: string | undefined;
   /** From a member that opens a connection: the name of the member that it expects at that address (I1160). */
   readonly sought?: string | undefined;
   /** Only between members: the random data that the other side must include in the proof of its identity. */
   readonly challenge?: Challenge | undefined;
   /**
-   * Only between members of protocol 6: an encoded `greetingMarks`. It says what the sender knows about the members'
-   * past starts, so that they can detect a node that runs on a copy of a data directory.
+   * Only in greetings between members that speak protocol version 6: what the sender knows about the members' past
+   * starts, encoded as `greetingMarks`. By comparing that, they can detect a node that runs on a copy of a data
+   * directory.
    */
   readonly marks?: Uint8Array | undefined;
   /**
@@ -58,7 +62,10 @@ const roles = ["member", "joiner", "client"] as const;
  */
 const SOUGHT = "\n";
 export const CHALLENGE_BYTES = 16;
-/** Written in place of the challenge's length in a greeting that has `marks` but no challenge. */
+/**
+ * In an encoded greeting, the field `marks` comes after the optional challenge. If a greeting has `marks` but no
+ * challenge, this is written as the challenge's length, so that the decoder can tell the two apart.
+ */
 const NO_CHALLENGE = 0;
 
 export const greetingMessages = {

@@ -37,7 +37,7 @@ export interface Remote {
   readonly address?: string | undefined;
   /** Whether the connection is a WebSocket on the HTTP port. */
   readonly isWebSocket?: boolean | undefined;
-  /** Calls its listeners when the connection closes. */
+  /** Lets code register a listener that is called when this connection closes. */
   readonly hangup?: { watch(listener: () => void): unknown } | undefined;
   /** The maximum number of connections that the port on which this one arrived accepts. */
   readonly connectionsMax?: number | undefined;
@@ -86,7 +86,8 @@ export class Handshake {
   reason = "";
   refusal: RefusalKind = "other";
   /**
-   * The message, if any, that this side must send before anything else once `judge` has returned `greeted` or
+   * The handshake message, if any, that this side must send next, before anything else: its own greeting, or its proof
+   * of identity. `judge` sets it when it has handled the other side's greeting or proof, and returns `greeted` or
    * `challenged`.
    */
   next: Hello | Proof | undefined;

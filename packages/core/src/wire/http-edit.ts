@@ -11,8 +11,9 @@ export interface HttpEdit {
    */
   readonly base: Uint8Array | undefined;
   /**
-   * Set for an update if the key's owner must itself find out whether an earlier attempt may take effect. `first` means
-   * that the HTTP caller says this is its first attempt. `unknown` means that the caller does not count its attempts.
+   * Set for an update of a document over HTTP, for which the key's owner must itself find out whether an earlier
+   * attempt may still take effect. `first` means that the HTTP caller says this is its first attempt. `unknown` means
+   * that the caller does not count its attempts, so this one may be a retry.
    */
   readonly attempt: "first" | "unknown" | undefined;
 }

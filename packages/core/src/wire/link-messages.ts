@@ -53,8 +53,9 @@ export const linkMessages = declared({
     ...fields({
       ...ofLink,
       /**
-       * One entry for each bucket of the link. `saved` is the cursor in this member's change feed that the other site
-       * has saved, and `after` is the feed number after which to read.
+       * Which of the receiving member's change feeds to read, with one entry for each bucket of the link. `after` is
+       * the feed number after which to read. `saved` is the cursor that the other site has stored for that feed, up to
+       * which it has confirmed the entries.
        */
       feeds: list(fields({ saved: feedCursor, after: feedNumber }), bucketsMax),
       /**
@@ -62,7 +63,9 @@ export const linkMessages = declared({
        */
       limit: uvarint,
       keepDeletesMs: uvarint,
-      /** The wall-clock time that the other site last reported. */
+      /**
+       * The wall-clock time at the link's other site, as that site last reported it, in milliseconds since the epoch.
+       */
       otherMs: uvarint,
     }),
     check: ({ feeds, limit }, valid) =>
@@ -74,11 +77,12 @@ export const linkMessages = declared({
     size: "list",
     ...fields({
       /**
-       * Whether the cursors that the other site has saved fit this member's change feed.
+       * Whether the cursors that the other site has saved fit this member's change feeds.
        * - `fits`: they do.
-       * - `ahead`: a cursor names a position that the feed never had, so this site runs on an old copy of its data.
-       * - `behind`: a cursor is before tombstones that were already released for garbage collection, so the other site
-       *   has lost progress.
+       * - `ahead`: a cursor is at a point that the feed has never reached, so this site runs on an old copy of its
+       *   data.
+       * - `behind`: a cursor is before tombstones that the other site had confirmed earlier, and that may have been
+       *   reaped since. So the other site has lost progress.
        */
       verdict: oneOf(["fits", "ahead", "behind"]),
       pages: list(feedPage, bucketsMax),
@@ -87,9 +91,9 @@ export const linkMessages = declared({
       /** How long the member waited for a change before it read its feed. */
       waitedMs: u48,
       /**
-       * How long ago the member last deleted a local copy of a key that is now kept on other members. Such a key may
-       * have moved to a member whose feed was read earlier, so only reads after that moment prove that all writes were
-       * seen.
+       * How long ago the member last deleted its copy of a key because the key had moved to other members. That key is
+       * no longer in this member's change feed, and its new owner's feed may have been read before it arrived there. So
+       * only a reading of all feeds that began after that moment is sure to have seen every write.
        */
       steadyMs: u48,
     }),

@@ -62,7 +62,10 @@ const mergeFilter = mapped(
 );
 
 export const listMessages = declared({
-  /** Asks for a page of a partition's keys, ordered by (hash, id), after the given position. */
+  /**
+   * Asks an owner for a page of a partition's keys, ordered by their hash and then their id. The page begins after the
+   * key that `fromHash` and `afterId` identify.
+   */
   list: request({
     number: 17,
     size: "small",
@@ -103,12 +106,12 @@ export const listMessages = declared({
     size: "small",
     carries: "no-state",
     ...fields({
-      /** Empty for all buckets. */
+      /** The bucket whose conflicts to list, or empty for all buckets. */
       bucket: string,
       order: oneOf(conflictOrders),
       /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
       deletes: flag,
-      /** Only conflicts that began at this time or earlier: milliseconds since the epoch. */
+      /** The list includes only conflicts that began at this time or earlier, in milliseconds since the epoch. */
       untilMs: uvarint,
       scope: oneOf(conflictScopes),
       /** The hashes of the keys to include if `scope` is `only`, or to leave out if it is `except`. */
@@ -141,8 +144,9 @@ export const listMessages = declared({
        */
       counts,
       /**
-       * Present if the request's filter `merges` was applied. `others` counts the keys that the filter excluded.
-       * `unchecked` counts the keys for which the member has not yet tried whether they merge.
+       * A request to list conflicts may ask only for keys whose siblings merge automatically, or only for the rest (its
+       * filter `merges`). If that filter was applied, this counts the keys that are not listed. `others` are those that
+       * the filter excluded, and `unchecked` those whose siblings the member has not yet tried to merge.
        */
       leftOut: announcedBy(3, optional(fields({ others: counts, unchecked: counts }))),
     }),

@@ -79,7 +79,10 @@ export const membershipMessages = declared({
       partitions: u32,
       replicas: u8,
       gossip: blob,
-      /** The current assignments of all partitions, encoded. A new member needs them to know which members to ask. */
+      /**
+       * The current assignments of all partitions, encoded. A node that has just joined needs them to know which
+       * members store each key.
+       */
       owners: blob,
       memberKey: keyUnlessEmpty,
     }),
@@ -91,8 +94,8 @@ export const membershipMessages = declared({
     ...fields({
       instance: u48,
       /**
-       * The instance id of the node that the responding node found at its first seed address; 0 if no node responded
-       * there.
+       * The instance id of the node that the responding node found at its first seed address, or 0 if no node responded
+       * there. Nodes that have no cluster yet compare this to agree on which of them bootstraps it.
        */
       first: u48,
       /** The responding node's seed addresses, sorted and without duplicates. */

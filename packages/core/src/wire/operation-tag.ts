@@ -77,8 +77,8 @@ function checkOf(primitives: Primitives, write: Write): bigint {
   // In an ordered bucket, a key without a sort key means the item with the empty sort key. A client does not know
   // whether the bucket is ordered, so both forms of the id must give the same hash.
   writer.blob(keyAloneOf(id));
-  // A register accepts only the context `current`, which there means the same as no context. So its context is not
-  // hashed.
+  // A write to a register may have no causal context, or the special context `current` ("replace whatever is there").
+  // Both mean the same for a register, so its context is left out of the hash.
   writer.blob(isRegister(id) ? NO_CONTEXT : context);
   writer.string(contentType);
   writer.u8(Number(value !== undefined));

@@ -12,8 +12,9 @@ const term = { epoch: u32, round: u32 };
 
 export const outbidMessages = declared({
   /**
-   * Asks an owner whose assignment has this `epoch` to raise its promise (the lowest consensus term that it still
-   * accepts) to the given `round`. With round 0, the owner only reports its current promise.
+   * Asks an owner of a partition to raise its promise, the lowest consensus term that it still accepts. A term consists
+   * of the `epoch` of the partition's assignment, which must be the owner's current one, and a `round` number within
+   * that epoch. With round 0, the owner only reports its current promise.
    */
   outbid: request({
     number: 128,
@@ -29,8 +30,8 @@ export const outbidMessages = declared({
     ...fields({
       ...term,
       /**
-       * Whether the responding owner has itself lost its copy of the partition, and has not yet copied it back from the
-       * others.
+       * Whether the responding owner has lost its own data of the partition, including its consensus votes, and has not
+       * yet copied the data back from the other owners.
        */
       isEmptied: flag,
     }),

@@ -48,10 +48,12 @@ export interface OperationTag {
 export const NO_CHANGES = new Uint8Array();
 
 /**
- * A value for `DocumentWrite.read` that saves bandwidth. It means that the client has the state that it read, and sends
- * it only if the owner needs it and fails the write with `not-found`. The client also has the value that it writes, so
- * the response may leave that value empty in `after`. These bytes do not decode as a state, so earlier releases ignore
- * them.
+ * A write of a document may include the state that its client has read, in `DocumentWrite.read`. To save bandwidth, the
+ * client sends these bytes there instead. They mean that it has that state, and will send it if the owner needs it and
+ * fails the write with `not-found`.
+ *
+ * They also allow the response to leave the written value out of the key's new state (`PutDone.after`), since the
+ * client has that value. These bytes do not decode as a state, so earlier releases ignore them.
  */
 export const READ_ON_REQUEST = /* @__PURE__ */ Uint8Array.of(0xff);
 
@@ -64,18 +66,20 @@ export interface DocumentWrite {
   /** The read quorum: how many replicas the owner reads before it writes. */
   readonly r?: QuorumArg | undefined;
   /**
-   * The encoded state that the writer has read, from the same response as the write's causal context. Without it, the
-   * owner looks for that state among those that it remembers.
+   * The encoded state of the key that the writer has read and edited, from the same response as the write's causal
+   * context. The owner compares the new value with it, to find what the write has changed. If it is missing, the owner
+   * looks for that state among the key's current and recently replaced versions.
    */
   readonly read?: Uint8Array | undefined;
   /**
-   * Whether this update has already lost a race against a concurrent write, so that its read had a `lostForMs` above 0.
-   * The owner then runs it even while other updates are queued for the key.
+   * Whether the client is running this update again, because a concurrent write came between an earlier attempt's read
+   * and write. The update has then already waited in the key's queue before its read. So the owner runs its write even
+   * while other updates are queued for the key.
    */
   readonly hasLost?: boolean | undefined;
   /**
-   * The dot of the one sibling to change. A client sends this if its schema rejects the merged value. The other
-   * siblings stay as concurrent versions.
+   * Set if the write changes only one of the key's siblings, and not their merge: the dot of that sibling. A client
+   * does this if the merged value fails its schema's validation. The other siblings stay as concurrent versions.
    */
   readonly only?: string | undefined;
   /**
@@ -84,8 +88,9 @@ export interface DocumentWrite {
    */
   readonly isImmediate?: boolean | undefined;
   /**
-   * True for an update that did not read the key first. Its client, of release 0.3, reuses the causal context from an
-   * earlier call. The owner may reject the update with {@link PutDone.declined}.
+   * True for an update whose client, of release 0.3, did not read the key first. It starts from the value and the
+   * causal context that an earlier request returned. If those are outdated, the owner may reject the update with
+   * {@link PutDone.declined}.
    */
   readonly isRemembered?: boolean | undefined;
   /**
@@ -94,8 +99,9 @@ export interface DocumentWrite {
    */
   readonly initial?: Uint8Array | undefined;
   /**
-   * For a put or an update from a client with a schema, which may show the program another value than the stored one
-   * (or than `initial`). It is a JSON list of the stored value and the shown value, which the writer started from.
+   * A client with a schema may show the program another value than the stored one (or than `initial`), for example with
+   * defaults filled in. For a put or an update from such a client, this is a JSON list of both: the stored value, and
+   * the shown value from which the writer started.
    */
   readonly start?: Uint8Array | undefined;
   /**
@@ -194,7 +200,10 @@ export function rightsFor({ patch, document }: PutCommand): "write" | readonly [
   return (patch ?? document) === undefined ? "write" : ["read", "write"];
 }
 
-/** Whether release 0.1 would misunderstand the write: it would store a patch as the value, and ignore a condition. */
+/**
+ * Whether a node of release 0.1 would misunderstand this write. That release would store a patch as if it were the
+ * value, and would ignore a version condition or `keepsValue`.
+ */
 function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<PutCommand>): boolean {
   return patch !== undefined || ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true;
 }
@@ -210,25 +219,29 @@ const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
  */
 const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
 /**
- * The prefix that marks the document fields of protocol 4 (`initial` and `isImmediate`). They travel in the slot for
- * `changes`, which a document write does not use. Appending them to the message would need a newer frame version, on
- * which release 0.2 closes the connection. Release 0.3 forwards the slot, and otherwise ignores it.
+ * Protocol version 4 added the fields `initial` and `isImmediate` to a write of a document. They are encoded behind
+ * this prefix, in the place of the put's change record (`changes`), which a document write does not use. Appending them
+ * to the message would need a newer version in the frame's header, on which release 0.2 closes the connection. Release
+ * 0.3 forwards the bytes in `changes`, and otherwise ignores them.
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
 /**
- * Like the prefix `DOCUMENT_FIELDS`, but the value that follows is the write's `start` instead of its `initial`. It is
- * a second prefix because release 0.4 would reject an unknown flag, but forwards these bytes.
+ * A document write's later fields are encoded in the place of the put's change record, behind the prefix
+ * `DOCUMENT_FIELDS`. This prefix replaces that one if the value among them is `DocumentWrite.start` instead of
+ * `DocumentWrite.initial`. A flag could not say that: release 0.4 would reject an unknown flag, whereas it forwards
+ * bytes with an unknown prefix.
  */
 const FIELDS_WITH_START = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
 /**
- * Marks a document write as coming from a client of release 0.5 or later. It travels in the slot for `touch`, which a
- * document write does not use. Earlier releases check that the slot holds a valid touch, forward it, and otherwise
- * ignore it. So these bytes encode a valid touch, of a version that no member can have written.
+ * Marks a document write as coming from a client of release 0.5 or later. It is encoded in the place of the put's field
+ * `touch`, which a document write does not use. Earlier releases check that this field is valid, forward it, and
+ * otherwise ignore it. So these bytes are a valid value for `touch`, which refers to a version that no member can have
+ * written.
  */
 const MERGE_MARK = /* @__PURE__ */ Uint8Array.of(0, 1, 0, 0, 0, 0, 0, 0, 1, 0, 0, 1, 1, 1);
 /**
- * A mask for the second flags byte of a put. It selects the fields that release 0.1 would misunderstand: `patch`,
- * `ifMatch`, `ifNoneMatch` and `keepsValue`.
+ * An encoded put has two bytes of flags that say which fields it has. This mask selects, in the second byte, the fields
+ * that release 0.1 would misunderstand: `patch`, `ifMatch`, `ifNoneMatch` and `keepsValue`.
  */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
@@ -245,7 +258,10 @@ export interface PutDone {
   readonly version?: string | undefined;
   /** After a write of a document: the key as a read at its coordinator would show it. */
   readonly after?: Got | undefined;
-  /** Set if an update was not applied, and says why. Nothing was written, and `context` is empty. */
+  /**
+   * Set if the owner did not apply an update whose client had skipped the read (`DocumentWrite.isRemembered`), and says
+   * why. Nothing was written, and `context` is empty.
+   */
   readonly declined?: Declined | undefined;
   readonly needed: number;
   readonly received: number;
@@ -445,17 +461,19 @@ function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Ar
 }
 
 /**
- * Whether this is an update of a key that had no value, so that it began from `initial`. Such an update has read no
- * version and never has `only`, so its `start` is encoded in the slot for `only`. Earlier releases ignore a text there
- * that is not a dot, but would reject an additional field.
+ * Whether this write is an update of a document that had no value, so that it began from the client's `initial` value.
+ * That matters for the encoding. Such an update has read no version, so it never uses the field `only`, the dot of a
+ * single sibling to change. Its field `start` is therefore sent in the place of `only`. Earlier releases ignore a text
+ * there that is not a dot, but would reject an additional field.
  */
 function isUpdateOfInitial(action: DocumentAction, initial: Uint8Array | undefined): boolean {
   return action === "update" && initial !== undefined;
 }
 
 /**
- * Whether this is a patch with an initial value. Release 0.3 would ignore that value, and patch `{}` instead. So the
- * encoder sets the flag for `isRemembered`, with which that release rejects any patch.
+ * Whether this is a patch with an `initial` value, to which it applies if the key has none. Release 0.3 would ignore
+ * that value, and patch `{}` instead. To prevent that, the encoder also sets the unrelated flag `isRemembered`, because
+ * release 0.3 rejects any patch that has it.
  */
 function isPatchOfInitial({ action, initial }: DocumentWrite): boolean {
   return action === "patch" && initial !== undefined;
@@ -474,9 +492,13 @@ export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array
 }
 
 /**
- * Whether the write builds on a merge by this release's rules. On the wire, such a write has `MERGE_MARK` and also the
- * flag `replacesOwn`, which has no other meaning for a document. A new marker in place of `MERGE_MARK` would not work,
- * because a member of release 0.5 would then treat the writer as a client of 0.4. That member does forward the flag.
+ * Whether the document write builds on its client's merge of the siblings, and that client merges by this release's
+ * rules.
+ *
+ * On the wire, two things together say so: `MERGE_MARK`, which stands for a client of release 0.5 or later, and the
+ * put's flag `replacesOwn`, which has no other meaning for a document. A new marker in place of `MERGE_MARK` would not
+ * work, because a member of release 0.5 would then take the writer for a client of 0.4. Such a member does forward the
+ * flag unchanged.
  */
 export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolean {
   return olderRelease === undefined && followsMerge(action);
@@ -485,9 +507,10 @@ export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolea
 type LaterFields = Pick<DocumentWrite, "initial" | "start" | "isImmediate">;
 
 /**
- * Encodes the document fields that travel in the slot for `changes`: a prefix, a byte of flags (has a value, is
- * immediate), and then `initial` or `start` up to the end. Their presence also tells the owner that the client has
- * release 0.4 or later.
+ * Encodes the fields of a document write that were added after release 0.3. They are sent in the place of the put's
+ * change record (`changes`), which a document write does not use. The bytes are a prefix, a byte of flags (whether a
+ * value follows, and `isImmediate`), and then the value `initial` or `start` up to the end. Their presence also tells
+ * the owner that the client has release 0.4 or later.
  */
 export function laterFieldsOf(document: DocumentWrite): Uint8Array | undefined {
   const { action, initial, start, isImmediate, olderRelease } = document;

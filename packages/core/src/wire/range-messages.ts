@@ -67,7 +67,10 @@ export interface ClientFind {
   readonly index: string;
   /** The key whose items are searched. Set only for a local index, which covers the items of one key. */
   readonly key: string | undefined;
-  /** A JSON object with `equal`, `prefix`, `start` and `end`. */
+  /**
+   * Which values of the index match, as a JSON object with the query's conditions: `equal` for exact values, `prefix`
+   * for the beginning of a text, and `start` and `end` for a range.
+   */
   readonly filter: string;
   readonly reverse: boolean;
   readonly limit: number;
@@ -84,8 +87,9 @@ export interface ClientFindSaid {
 }
 
 /**
- * The permissions that an index query needs. A query with a `key` returns only that key's items, like a range query, so
- * it does not need `list`. That is safe because the node rejects a `key` for an index that is not local.
+ * The permissions that an index query needs. A query with a `key` returns only that key's items, like a range query. It
+ * reveals no other keys, and so does not need the permission `list`. That is safe because the node accepts a `key` only
+ * for a local index, which covers the items of one key at a time.
  */
 export function rightsToFind({ key }: { readonly key?: string | undefined }): readonly ("list" | "read")[] {
   return key === undefined ? ["list", "read"] : ["read"];
@@ -106,7 +110,10 @@ interface Asked {
   readonly limit: number;
 }
 
-/** Asks an owner for its items in the partitions listed in `parts`, in that order. */
+/**
+ * Asks an owner for a page of its items in a range of the sorted index. It looks in each of the partitions that `parts`
+ * lists, in that order.
+ */
 export interface AskRange extends Asked {
   readonly kind: "range";
   /** The prefix that all requested ids share. It contains at least the bucket's name and kind. */
@@ -116,14 +123,15 @@ export interface AskRange extends Asked {
 }
 
 /**
- * Like {@link AskRange}, but for listing keys without their values. The size of values does not count against the byte
- * limit, and the response reports an item as a `value` only if it has not expired.
+ * Like {@link AskRange}, this asks an owner for a page of a range of the sorted index, but for listing keys without
+ * their values. So the size of values does not count against the page's byte limit. The response gives an item the
+ * status `value` only if it has not expired.
  */
 export interface AskNames extends Omit<AskRange, "kind"> {
   readonly kind: "names";
   /**
-   * If true, the owner lists each key's items only up to the first one that is not a tombstone, and then skips to the
-   * next key.
+   * In an ordered bucket, a key has many items, and one live item is enough to list the key. If this is true, the owner
+   * reports each key's items only up to the first one that is not a tombstone, and then skips to the next key.
    */
   readonly jumps: boolean;
 }
@@ -166,32 +174,37 @@ export interface RangeSaid {
 }
 
 /**
- * Asks a member for the entries of its secondary index in a range of positions. They are only candidates, which the
- * requester then verifies.
+ * Asks a member for the entries of one of its secondary indexes in a range. They are only possible matches, because the
+ * member's copies may be outdated. The requester verifies each by reading its document.
  */
 export interface AskCandidates extends Asked {
   readonly kind: "candidates";
   readonly bucket: string;
   readonly index: string;
   /**
-   * A group of keys, given as the upper 16 bits of their hashes. If it is set, the response should include a `witness`,
-   * by which the requester can tell whether the member's copy of that group is up to date. Members of protocol 2 ignore
-   * it.
+   * Names a group of keys: all those whose hashes begin with these 16 bits. If it is set, the response should include a
+   * `witness`: a hash of the member's copies of those keys, by which the requester can tell whether they are up to
+   * date. Members of protocol 2 ignore it.
    */
   readonly group?: number | undefined;
 }
 
 export interface CandidatesSaid {
   readonly kind: "candidates-said";
-  /** A bit for each partition whose items are all in the member's index. Empty until the index is built. */
+  /**
+   * One bit for each partition, which is set if the member's secondary index has entries for all items of that
+   * partition. Empty until the member has built that index.
+   */
   readonly covered: Uint8Array;
   readonly positions: readonly Uint8Array[];
   readonly more: boolean;
   /**
-   * Evidence that the member's index entries for the requested group of key hashes can be trusted. It is present only
-   * if the member may vote in the group's partition in this `epoch`, and all returned positions belong to records that
-   * are on disk. `sum` is the group's hash in the member's Merkle tree, by which the requester compares owners. It is
-   * undefined if the group changed during the read.
+   * The request may name a `group`: all keys whose hashes begin with the same 16 bits. This is evidence that the
+   * member's index entries for those keys can be trusted. It is present only if the member may vote in consensus for
+   * their partition, in the assignment with this `epoch`, and all returned entries belong to records that are on disk.
+   *
+   * `sum` is the hash of those keys in the member's Merkle tree, by which the requester compares the owners. It is
+   * undefined if one of them changed during the read.
    */
   readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
 }
@@ -376,7 +389,8 @@ export const rangeMessages = {
   range: request<AskRange>({
     number: 162,
     size: "list",
-    // The states in the response are returned to a client but never stored, so they need not be tracked as in flight.
+    // The states in the response to this request are only returned to a client, and never stored. They cannot bring a
+    // deleted key back, so the reaping of tombstones need not wait for the request.
     carries: "no-state",
     check: checkRange,
     write: writeRange,

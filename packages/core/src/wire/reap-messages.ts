@@ -31,7 +31,10 @@ const expiries: typeof times = {
 };
 
 const quiescenceScope = fields({
-  /** Identifies the set of members that have left the cluster; 0 if none has. */
+  /**
+   * A number that identifies which members have left the cluster, as far as the sender knows, or 0 if none has. It lets
+   * the receiver see whether both know of the same departures.
+   */
   departures: uvarint,
   /** The partitions to check, each with the epoch of the assignment that the sender knows. */
   partitions: list(fields({ partition: u16, epoch: uvarint })),
@@ -49,8 +52,8 @@ const partitionSaid = joined(
 
 export const reapMessages = declared({
   /**
-   * Asks for one step in the garbage collection of some tombstones. It is sent to each other owner of the partition,
-   * which compares each record with its own by the digest.
+   * Asks another owner of the partition to take one of the steps by which tombstones are reaped, for each of the listed
+   * `records`. The receiver compares each with its own record of that key, by the digest.
    */
   reap: request({
     number: 70,
@@ -64,9 +67,10 @@ export const reapMessages = declared({
       epoch: uvarint,
       records: list(fields({ id: blob, digest: u64 })),
       /**
-       * If present, one time for each record. The record is then not removed: the step concerns only those of its
-       * values that had expired by that time. The field needs a frame of protocol 5. A member of protocol 4 ignores it,
-       * and one of protocol 3 would close the connection.
+       * Set if the request is about removing expired values, and not tombstones. It then has one time for each listed
+       * record. The record itself stays, and only its values that had expired by that time are concerned. The field
+       * needs a frame of protocol 5. A member of protocol 4 ignores it, and one of protocol 3 would close the
+       * connection.
        */
       expiredByMs: trailing(expiries),
     }),
@@ -77,14 +81,16 @@ export const reapMessages = declared({
         : "not one expiry for each record",
   }),
   /**
-   * The result for each record of the `reap` request, in the same order. The list is empty if the partition's owners
-   * differ from those that the requester knows, or are changing.
+   * The response to `reap`, which asks an owner for one step of reaping some tombstones. It has the result for each
+   * listed record, in the same order. The list is empty if the partition's owners differ from those that the requester
+   * knows, or are changing.
    */
   reaped: reply({ number: 71, size: "list", ...fields({ answers: list(oneOf(reapAnswers)) }) }),
   /**
-   * A request of the quiescence check, which proves that no older state is in flight before tombstones are removed. A
-   * member groups its requests and messages in flight into numbered epochs. This asks whether all those of the given
-   * `boot` and `epoch` have finished. If both are 0, it asks the member to begin a new epoch.
+   * Before tombstones are removed, a *quiescence check* proves that no older state is in flight. For that, each member
+   * groups the requests and messages that it has in flight into numbered periods, called epochs here (not those of
+   * assignments). This asks whether everything from the period `epoch`, in the member's start `boot`, has finished. If
+   * both are 0, it asks the member to begin a new period.
    */
   quiescence: request({
     number: 72,
@@ -94,16 +100,18 @@ export const reapMessages = declared({
       boot: uvarint,
       epoch: uvarint,
       /**
-       * The partitions that the check is about. Undefined while the cluster has members of protocol 1, in which case
-       * the check covers all partitions at once.
+       * The partitions for which the sender wants to prove that no older state is in flight, so that it can reap their
+       * tombstones. Undefined while the cluster has members of protocol 1, in which case the proof covers all
+       * partitions at once.
        */
       about: since(2, optional(quiescenceScope), undefined),
     }),
     check: ({ about }, valid) => valid.each(about?.partitions ?? [], ({ partition }) => valid.partition(partition)),
   }),
   /**
-   * The response to `quiescence`. It names the epoch of in-flight requests that was asked about or has just begun, and
-   * says in `isDrained` whether all of them have finished.
+   * The response to `quiescence`, by which a member that wants to reap tombstones waits for states in flight. The
+   * responding member groups its requests in flight into numbered periods (`epoch`). This names the period that was
+   * asked about or has just begun, and says in `isDrained` whether all requests from it have finished.
    */
   "quiescence-said": reply({
     number: 73,
@@ -114,7 +122,10 @@ export const reapMessages = declared({
       isDrained: flag,
       /** What the member is still waiting for, as a text for operators. Empty if `isDrained` is true. */
       waitsFor: string,
-      /** The member's reports on single partitions. Present only if the request named partitions in `about`. */
+      /**
+       * For each partition whose tombstones the requester wants to reap, what this member knows about copies of that
+       * partition's keys. Present only if the request named partitions, in its field `about`.
+       */
       partitions: since(2, optional(list(partitionSaid)), undefined),
     }),
   }),

@@ -79,8 +79,9 @@ export const receiptMessages = declared({
       of: oneOf(receiptKinds),
       ids: list(blob, IDS_MAX),
       /**
-       * The timestamp at which the register's bucket was deleted. Only members of release 0.4 send it. The receiver
-       * does not search a state that is newer than the deletion, so that each receipt in the response is final.
+       * Set if the key is a register whose bucket was deleted: the timestamp of that deletion. Only members of release
+       * 0.4 send it. The receiver then leaves the key's state out of its search if that state was written after the
+       * deletion, so that each receipt in the response is final.
        */
       deletedAt: trailing(deletion),
     }),
@@ -95,8 +96,8 @@ export const receiptMessages = declared({
       fields({ receipts: list(blob) }),
       packed({
         /**
-         * The responding member may lack receipts that were created up to this moment. So a missing receipt proves
-         * nothing about an attempt that old.
+         * The responding member may lack receipts that were created up to this moment. So if it has found no receipt
+         * for a write whose first attempt is that old, the write may have been applied all the same.
          */
         horizon: optional(aged),
         /**

@@ -14,8 +14,9 @@ export type RefusalKind = keyof typeof refusalWords | "other";
 export const DISTRUSTED = "TLS refuses the certificate";
 
 /**
- * The prefix that is added to a refusal from a process that has not proven to be a member, so that the refusal is not
- * acted on.
+ * If a process refuses a connection without having proven that it is a member, this prefix is put before its reason.
+ * The reason then matches no known kind of refusal, so a stranger cannot make this node act on it, for example by
+ * claiming that the node was removed.
  */
 export const UNPROVEN = "unproven: ";
 
@@ -42,8 +43,8 @@ export const refusalWords = {
 } as const;
 
 export function refusalKindOf(text: string): RefusalKind {
-  // A refusal about a certificate is only logged, so it is safe to accept it from a process that has not proven its
-  // identity.
+  // The reason for a refusal normally counts only if its sender has proven to be a member. A rejected TLS certificate
+  // is the exception. This node only logs that reason, so it is safe to accept from any process.
   if (text.startsWith(UNPROVEN + refusalWords.distrusted)) return "distrusted";
   const kinds = Object.keys(refusalWords) as (keyof typeof refusalWords)[];
   return kinds.find((kind) => text.startsWith(refusalWords[kind])) ?? "other";

@@ -63,7 +63,8 @@ export interface Accepts {
 }
 
 /**
- * An owner's response to a prepare, a survey (a read) or an accept.
+ * An owner's response to a request of consensus: for a promise (prepare), for its state (survey), or for a vote
+ * (accept).
  * - `agreed`: the requested promise or vote is on its disk.
  * - `vote`, `copy`, `nothing`: it has a state that it voted for, a state that does not count as a vote, or no state
  *   (consensus/reading.ts). `body` is empty if the requester already has that state.
@@ -106,20 +107,24 @@ export interface Propose {
    */
   readonly insists: boolean;
   /**
-   * If the key belongs to a DynamoDB table with a stream: the revision of the table's definition that the sender knows.
+   * Set if the key is an item of a DynamoDB table that has a change stream: which revision of that table's definition
+   * the sender knows.
    */
   readonly revision: number | undefined;
 }
 
 /**
- * The outcome of an operation on a register. `seen` is the encoded register without its receipts, or empty.
+ * The outcome of an operation on a register. `seen` is the register's encoded state without its receipts, or empty.
  * - `done`: the operation ran, and `result` is for the caller.
  * - `refused`: it changed nothing, for example because its condition failed.
- * - `blocked`: it changed nothing, and must run again when a transaction's intent on the key is resolved.
- * - `shown`: it changed nothing, and only returns the content. consensus/operation.ts has more on these four.
+ * - `blocked`: it changed nothing, because the key has a pending write of a transaction (an intent). It must run again
+ *   when that is resolved.
+ * - `shown`: it changed nothing, and only returns the register's content. consensus/operation.ts has more on these
+ *   four.
  * - `elsewhere`: nothing was done, because another member is the proposer.
- * - `failed`, `outranked`: no state that includes the operation is known to have been chosen. The failure's `effect`
- *   tells whether such a state was proposed, and so may still be chosen.
+ * - `failed`, `outranked`: no state that includes the operation is known to have been chosen by a majority; with
+ *   `outranked`, because of another proposer's higher term. The failure's `effect` tells whether such a state was
+ *   proposed, and so may still be chosen.
  */
 export type Ending =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }
@@ -154,7 +159,10 @@ const rareMessages = declared({
     ...fields({
       /** The encoded receipts. Empty if the owner has none that lead up to the requested ballot. */
       receipts: blob,
-      /** The newest receipt that the owner has discarded. It was created at least `agoMs` ago. */
+      /**
+       * Identifies the newest of the register's receipts that the owner has discarded, so that older ones may be
+       * missing from this response too. That receipt was created at least `agoMs` ago.
+       */
       horizon: optional(fields({ ballot, atSeconds: uvarint, agoMs: uvarint })),
     }),
   }),

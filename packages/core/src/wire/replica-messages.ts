@@ -58,8 +58,9 @@ export interface Store extends ByAssignment {
    */
   readonly complete: boolean;
   /**
-   * Receipts of replaced writes that the sender remembers, and that `body` does not mention. They are encoded by
-   * versions/past-operation.ts. If there are none, the field is absent rather than empty.
+   * Receipts that the sender remembers of earlier writes of this key, whose versions were replaced, and which the state
+   * in `body` does not contain. They are encoded by versions/past-operation.ts. If there are none, the field is absent
+   * rather than empty.
    */
   readonly remembered?: Uint8Array;
 }
@@ -156,8 +157,9 @@ export const replicaMessages = {
   }),
   ...declared({
     /**
-     * Asks a replica whether it remembers a write whose version has since been replaced. It is sent for a retry if the
-     * key's state has no trace of an earlier attempt. Only earlier releases send and serve this request.
+     * Asks a replica whether it remembers the write with this operation id, although that write's version has since
+     * been replaced. A coordinator sends it for a retry if the key's state has no trace of an earlier attempt. Only
+     * earlier releases send and serve this request.
      */
     recall: request({
       number: 28,
@@ -173,8 +175,9 @@ export const replicaMessages = {
      */
     recalled: reply({ number: 29, size: "list", ...fields({ operations: blob }) }),
     /**
-     * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has, so that
-     * it can drop their receipts from the state. The response is the same as for `peek`.
+     * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has. No retry
+     * of such a write can be applied again, so a counter can drop the receipts that it keeps for them. The response is
+     * the same as for `peek`, which reads a member's copy whether or not it is an owner.
      */
     settle: request({
       number: 113,

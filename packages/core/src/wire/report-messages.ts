@@ -35,13 +35,13 @@ const risks = fields({
   compared: list(fields({ name: string, agoMs: uvarint })),
   faults: list(fields({ kind: oneOf(faultKinds), count: uvarint, agoMs: uvarint, id: string, isLasting: flag })),
   /**
-   * `filling` lists the partitions that the member is still copying from other owners. These are the ones among them in
-   * which it may have lost writes that it had voted for.
+   * The partitions in which the member may have lost writes that it had voted for in consensus. They are a subset of
+   * `filling`, the partitions that it is still copying from other owners.
    */
   emptied: since(2, list(u16), []),
   /**
-   * For each bucket, how many keys the member stores that do not match the bucket's kind, such as eventually consistent
-   * keys in a strongly consistent bucket.
+   * For each bucket, how many keys the member stores that were written as if the bucket were of another kind, such as
+   * eventually consistent keys in a strongly consistent bucket.
    */
   strays: since(2, list(fields({ bucket: string, keys: uvarint })), []),
   /** The member's keys that have the most items, in ordered buckets. */
@@ -49,9 +49,9 @@ const risks = fields({
 });
 
 /**
- * Encodes `risks`, followed by the sort key of the oldest tombstone. The sort key comes last because release 0.1 does
- * not know it. That release does not send `emptied` either, so all partitions in its `filling` are assumed to have lost
- * votes.
+ * Encodes a member's report on risks to its data (`risks`), followed by the sort key of its oldest tombstone. The sort
+ * key comes last because release 0.1 does not know it. That release does not say in which partitions it may have lost
+ * consensus votes (`emptied`) either. So that is assumed of all partitions that it is still copying (`filling`).
  */
 const risksWithSort: typeof risks = {
   write(writer, said) {
@@ -67,8 +67,8 @@ const risksWithSort: typeof risks = {
 
 const progress = packed({
   /**
-   * Whether too few other members have confirmed that this member did not start from an old copy of its data. Until
-   * they have, it may not vote.
+   * After a start, a member asks the others to confirm that it does not run on an old copy of its data directory. This
+   * is true while too few of them have done so. The member may not vote in consensus until then.
    */
   isUnconfirmed: flag,
   /** Whether the member is building an index. */
@@ -76,7 +76,10 @@ const progress = packed({
 });
 
 export const reportMessages = declared({
-  /** Asks for a member's part of the risk report. */
+  /**
+   * Asks a member what currently puts its data at risk, such as undelivered hints, partitions that it is still copying,
+   * and recent faults. The responses of all members make up the cluster's risk report for operators.
+   */
   risk: request({ number: 74, size: "small", carries: "no-state", ...fields({}) }),
   "risk-said": reply({
     number: 75,
@@ -86,7 +89,10 @@ export const reportMessages = declared({
       valid.each([...filling, ...emptied], (partition) => valid.partition(partition)) ??
       valid.each(strays, ({ bucket }) => valid.bucket(bucket)),
   }),
-  /** Asks for what a member's APIs know about a topic, such as their clients' requests. */
+  /**
+   * Asks a member for a report that one of its APIs keeps, for example on its clients' requests. `topic` is the name of
+   * that report.
+   */
   report: request({ number: 78, size: "small", carries: "no-state", ...fields({ topic: string }) }),
   /** The response to `report`. `json` is empty if the member's APIs have no report on that topic. */
   "report-said": reply({ number: 79, size: "any", ...fields({ json: string }) }),

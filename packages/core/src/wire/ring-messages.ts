@@ -41,12 +41,15 @@ export const ringMessages = declared({
     size: "list",
     carries: "no-state",
     ...fields({
-      /** The version of the sender's membership log. */
+      /**
+       * The version of the sender's log of membership events, from which the ring is computed. It shows whether sender
+       * and receiver have the same ring.
+       */
       ring: string,
       records: blob,
       /**
-       * The partitions in `records` whose assignment all old and new owners have stored. Their new owners must start
-       * copying the data now.
+       * Those partitions, among the ones whose assignments this message carries in `records`, whose new owners must
+       * start copying the data now. A partition is listed once all its old and new owners have stored its assignment.
        */
       begin: list(u16),
       /**
@@ -75,8 +78,9 @@ export const ringMessages = declared({
       /** The member's own assignments, encoded, where they are newer than those in the request. */
       newer: blob,
       /**
-       * The proposed next assignments that the member has stored for the partitions in `seen`. Release 0.1 stores none,
-       * and omits this field.
+       * The next assignment of a partition is first stored as a proposal, before it takes effect. These are the
+       * proposals that the responding member has stored for the partitions in `seen`. Release 0.1 stores none, and
+       * omits this field.
        */
       proposed: proposals,
     }),

@@ -10,7 +10,10 @@ import { fields, flag, list, string, trailing, u32, uvarint, type ValueOf } from
  * of by then. A client only echoes it, because only that member can interpret it.
  */
 const moment = fields({
-  /** The member's monotonic clock, or 0 if the time does not matter. */
+  /**
+   * The member's monotonic clock when it asked a client to repeat a request (`send-again`). It is 0 if the member only
+   * needs to know that the request was sent after a bucket's deletion, and not how long ago.
+   */
   atMs: uvarint,
   deletionsHeard: uvarint,
 });
@@ -62,7 +65,10 @@ export const routingMessages = declared({
     }),
     protocol: ({ lastRead }) => (lastRead === undefined ? BASE_PROTOCOL : 4),
   }),
-  /** The response to a ping, for peers of protocol 6. It tells them whether the member is slow (decision 99). */
+  /**
+   * The response to a ping from a peer that speaks protocol version 6. It tells that peer whether the responding member
+   * is slow (decision 99).
+   */
   status: reply({
     number: 207,
     protocol: 6,
@@ -93,8 +99,9 @@ export const routingMessages = declared({
    */
   "send-again": unserved({ number: 114, protocol: 5, size: "small", ...moment }),
   /**
-   * A client's reaction to `send-again`. It echoes the moment that the node gave there, which proves that all further
-   * frames on this connection were sent after that moment. It needs no response.
+   * A client sends this when a node has asked it to repeat a request that may have been delayed (`send-again`). It
+   * echoes the point in time that the node gave there. That proves to the node that all further frames on this
+   * connection were sent after that time. It needs no response.
    */
   "sending-again": clientRequest({
     number: 115,

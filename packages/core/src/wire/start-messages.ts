@@ -43,8 +43,10 @@ export const TICK_MARKS_MAX = 4;
  */
 export const greetingMarks = fields({
   /**
-   * Set by the side that accepted the connection: the problem that it has found with the side that opened it.
-   * - `knows-copy`: the opener knows of a start that another copy of the accepting member's data directory has made.
+   * Set by the member that accepted the connection, if the greeting of the member that opened it shows that a data
+   * directory was copied.
+   * - `knows-copy`: the opener knows of a start of the accepting member that this member does not remember. So that
+   *   start was made from another copy of the accepting member's data directory.
    * - `second-process`: another process with the opener's instance id is already connected.
    */
   finding: oneOf(["none", "knows-copy", "second-process"] as const),
@@ -87,8 +89,9 @@ export const startMessages = declared({
     protocol: ({ ticks }) => (ticks === undefined ? 2 : 5),
   }),
   /**
-   * Asks the receiver to store the sender's latest signed tick, a counter of how far the sender's disk has progressed.
-   * The response is `start-said`, with `fine` once the tick is stored.
+   * Asks the receiver to store the sender's latest signed *tick*, a counter that rises as the sender writes to its
+   * disk. If the sender later starts with a lower tick than this, its data directory is an old copy. The response is
+   * `start-said`, with the verdict `fine` once the tick is stored.
    */
   tick: request({ number: 247, protocol: 5, size: "small", carries: "no-state", ...fields({ mark: tickMark }) }),
 });

@@ -14,8 +14,9 @@ export const streamMessages = declared({
     ...fields({
       shard: string,
       /**
-       * A page number of the shard. The sender knows that none of these changes is in that page or an earlier one, so
-       * only later pages need to be checked for duplicates.
+       * A shard of a DynamoDB table's change stream is stored as numbered pages. The sender knows that none of the
+       * changes in this request is in the page with this number, or in an earlier one. So only later pages need to be
+       * checked for duplicates.
        */
       floor: uvarint,
       /**
@@ -32,11 +33,12 @@ export const streamMessages = declared({
     size: "small",
     ...fields({
       /**
-       * If false, nothing was appended, because the appending member cannot rule out duplicates. The requester must
-       * first look for its changes in the shard's pages up to `length`.
+       * Whether the changes were appended to the shard of the table's change stream. If false, nothing was appended,
+       * because the appending member cannot rule out that they are there already. The requester must first look for
+       * them in the shard's pages up to `length`.
        */
       isDone: flag,
-      /** A lower bound of the shard's length, in pages. */
+      /** A lower bound of how many pages of changes this shard of the table's change stream has. */
       length: uvarint,
     }),
   }),

@@ -1,6 +1,7 @@
 /**
- * Messages by which a node that serves watchers subscribes to the changes of their keys at each member (decision 98).
- * Members of protocol 4 have no subscriptions, and are polled with `changes` instead.
+ * Messages for watches. The node to which a watching client is connected subscribes, at each member, to the changes of
+ * the watched keys (decision 98). Members of protocol 4 have no subscriptions, and are polled with the request
+ * `changes` instead.
  */
 import { declared, reply, request } from "./descriptor.js";
 import { fields, flag, list, oneOf, optional, string, u48, uvarint, type ValueOf } from "./fields.js";
@@ -17,19 +18,23 @@ export const TOPICS_MAX = 4_096;
  */
 const topicWish = fields({
   topic: u48,
-  /** If set, also asks for the topic's past change notices: those with a number above `after`, up to `upTo`. */
+  /**
+   * A member numbers its notices that a key has changed. If this is set, the subscriber also asks for past notices
+   * about the key or prefix that it is adding: those with a number above `after`, up to `upTo`.
+   */
   earlier: optional(fields({ after: uvarint, upTo: uvarint })),
 });
 export type TopicWish = ValueOf<typeof topicWish>;
 
 const topicReach = fields({
   /**
-   * After this response, the subscriber has received all of the topic's change notices with a number above this one.
+   * A member numbers its notices that a key has changed. After this response, the subscriber has all of them about a
+   * newly watched key or prefix that have a number above this one.
    */
   from: uvarint,
   /**
-   * True if the member has kept no change notices of the topic up to `from`, so that asking for earlier ones is
-   * useless.
+   * True if the member no longer has any earlier notices of changes to this watched key or prefix, with a number up to
+   * `from`. Asking for them is then useless.
    */
   isFloor: flag,
 });
@@ -49,21 +54,23 @@ export const subscriptionMessages = declared({
        */
       step: oneOf(["begin", "continue", "end"]),
       /**
-       * `ownBoot` counts the subscriber's starts, and `turn` increases with each of its requests. So the member can
-       * ignore a request that arrives after a newer one.
+       * `ownBoot` counts the starts of the subscribing node, and `turn` increases with each of its requests. Together
+       * they order its requests, so that the receiving member can ignore one that arrives after a newer one.
        */
       ownBoot: uvarint,
       turn: uvarint,
       /**
-       * As in the request `changes`: asks for the change notices with a number above `after`, which belongs to the
-       * member's start `boot`. The member may wait up to `waitMs` for one.
+       * Asks for the member's notices of changed keys that have a number above `after`. Those numbers begin anew at
+       * each start of the member, and `boot` says from which start `after` is. If there is no such notice yet, the
+       * member may wait up to `waitMs` for one.
        */
       boot: uvarint,
       after: uvarint,
       waitMs: uvarint,
       /**
-       * `removed` and `added` are the topics to unsubscribe from and to subscribe to. The subscriber repeats them in
-       * each request until it gets a response. The member applies the removals first.
+       * `removed` and `added` are the topics to unsubscribe from and to subscribe to. A topic is a number that stands
+       * for a watched key or prefix. The subscriber repeats both lists in each request until it gets a response. The
+       * member applies `removed` first.
        */
       removed: list(u48, TOPICS_MAX),
       added: list(topicWish, TOPICS_MAX),
@@ -78,14 +85,15 @@ export const subscriptionMessages = declared({
       boot: uvarint,
       deletedAt: uvarint,
       /**
-       * `notices` has all the member's change notices for the subscribed topics up to this number. For newly added
-       * topics, `reached` says how far back they go.
+       * A member numbers its notices that a key has changed. With those in this response, the subscriber has all
+       * notices about its watched keys and prefixes up to this number. For the ones that the request has just added,
+       * `reached` says from which number on.
        */
       upTo: uvarint,
       notices: list(notice),
       /**
-       * For each topic that the request added, in the same order: how far back the subscriber now has its change
-       * notices.
+       * For each watched key or prefix that the request added to the subscription, in the same order: from which number
+       * on the subscriber now has all of the member's notices that it has changed.
        */
       reached: list(topicReach, TOPICS_MAX),
       /**
@@ -102,8 +110,9 @@ export const subscriptionMessages = declared({
     number: 176,
     protocol: 5,
     size: "small",
-    // Why the member has ended or refused the subscription. `lost`: it does not know the subscription, or has dropped
-    // some of its change notices. `full`: it has no memory for the requested topics.
+    // Why the member has ended or refused the subscription to its changed keys. `lost`: it does not know the
+    // subscription, or has dropped notices of changes that the subscriber still needed. `full`: it has no memory for
+    // the requested keys and prefixes.
     ...fields({ why: oneOf(["lost", "full"]) }),
   }),
   /**

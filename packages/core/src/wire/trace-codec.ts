@@ -73,8 +73,9 @@ function readMs(reader: Reader): number {
 }
 
 /**
- * The highest bit of a byte that otherwise holds a small count. In a request's count of hops, it asks for a trace. In a
- * response's count of fallbacks, it says that a trace follows.
+ * A flag that is stored in the highest bit of a byte which otherwise holds a small count. In a request, that count is
+ * how often the request was forwarded, and the flag asks for a trace of the request. In a response, the count is that
+ * of the fallbacks which replied, and the flag says that the trace follows.
  */
 const TRACED = 0x80;
 

@@ -22,7 +22,8 @@ export interface Transact {
   readonly kind: "transact";
   readonly operations: readonly Operation[];
   /**
-   * For ten minutes, another transaction with the same idempotency key is not run, and gets the response of the first.
+   * Identifies the transaction across its retries. If a transaction with the same idempotency key has run in the last
+   * ten minutes, this one is not run, and gets the earlier one's response.
    */
   readonly idempotencyKey?: string | undefined;
   /** The client's name, to be stored with the values that the transaction writes. */

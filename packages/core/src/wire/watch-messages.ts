@@ -77,14 +77,20 @@ export const watchMessages = declared({
     size: "list",
     ...fields({
       boot: uvarint,
-      /** The member still has all change notices with a number above this one. It may have dropped earlier ones. */
+      /**
+       * A member numbers its notices that a key has changed, and keeps only the recent ones. It still has all notices
+       * with a number above this one, and may have dropped earlier ones.
+       */
       floor: uvarint,
       /**
-       * The position in the member's sequence of change notices at which it learned that the bucket was deleted; 0 if
-       * it has not.
+       * A member numbers its notices that a key has changed. This is the number that it had reached when it learned
+       * that the watched bucket was deleted, or 0 if it knows of no deletion.
        */
       deletedAt: uvarint,
-      /** `notices` has all the member's change notices with a number above `after`, up to `upTo`. */
+      /**
+       * A member numbers its notices that a key has changed. The list `notices` has all of those for the watched bucket
+       * with a number above `after`, up to `upTo`.
+       */
       after: uvarint,
       upTo: uvarint,
       notices: list(notice),
@@ -114,7 +120,10 @@ export const watchMessages = declared({
     number: 173,
     size: "any",
     ...fields({
-      /** True if the watcher may have missed changes before `cursor`. The page then contains no changes. */
+      /**
+       * True if the watching client may have missed changes before this page's `cursor`, and so cannot rely on what it
+       * has seen so far. The page then contains no changes.
+       */
       isReset: flag,
       changes: list(keyChange),
       cursor: string,

@@ -164,8 +164,9 @@ export class Access implements AccessControl, TokenAdmin {
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
     const record = this.#records.get(id);
     if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
-    // The DynamoDB API, which uses this, checks permissions by table name. So names are not translated from buckets to
-    // tables here: one table could have the same name as another table's bucket.
+    // The DynamoDB API, which calls this method, checks permissions by a table's name. So this caller does not get the
+    // mapping from a bucket to the table whose items it holds: it would mistake a table that is named like another
+    // table's bucket for that other table.
     return { caller: new TokenHolder(this, record), record };
   }
 
@@ -343,8 +344,8 @@ export class Access implements AccessControl, TokenAdmin {
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
     const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
-    // Look at all gossiped facts, including those that this member has not stored yet, because their authors have them
-    // on disk.
+    // Check whether any member still publishes this fact. Gossiped facts that this member has not stored yet count too,
+    // because their authors have them on disk.
     const published = facts.gossip.entriesWithPrefix(key);
     if (known === undefined || published.some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});
@@ -390,8 +391,8 @@ class TokenHolder implements Caller {
     if (!rights.includes(right)) return false;
     const isOfBuckets = bucketRights.includes(right);
     if (!isOfBuckets || bucket === undefined) return true;
-    // The system bucket contains values from all other buckets, so only an administrator whose token covers all buckets
-    // may use it.
+    // The system bucket, in which the cluster keeps its own records, contains copies of values from all other buckets.
+    // So only an administrator whose token covers all buckets may use it.
     if (bucket === SYSTEM_BUCKET) return rights.includes("administer") && buckets.length === 0;
     if (buckets.length === 0) return true;
     if (bucket === ALL_BUCKETS) return false;

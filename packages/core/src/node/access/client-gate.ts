@@ -127,7 +127,8 @@ export class ClientGate {
   #bucketOf(message: Message): string | undefined {
     if ("bucket" in message) return message.bucket;
     if (!("id" in message)) return undefined;
-    // An id without a slash has no bucket part. It gets the empty name, which no permission on a named bucket covers.
+    // A key's id is `bucket/key`. An id without a slash is treated as being in the bucket with the empty name, so that
+    // a caller who is limited to certain buckets is refused.
     return message.id.includes(SLASH) ? this.#buckets.of(message.id) : "";
   }
 }

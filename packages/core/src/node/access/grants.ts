@@ -61,8 +61,9 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
   if (problem !== undefined) return problem;
   const entries = allow as GrantListEntry[];
-  // Release 0.4 ignores the claim `limits`, so an existing application may use that name for its own data. The claim is
-  // therefore read only if it has a known limit, or the grant has lists, which release 0.4 does not accept (I1281).
+  // Release 0.4 ignores the JWT claim `limits`, so an existing application may use that name for its own data. The
+  // claim is therefore read only if the grant was evidently made for a later release: the claim has a field of
+  // `GrantLimits`, or an entry of the grant has a list of buckets, keys or prefixes, which release 0.4 rejects (I1281).
   const own = namesLimit(claim) || entries.some(hasList) ? claim : undefined;
   const wrongLimit = grantLimitsProblem(own);
   if (wrongLimit !== undefined) return wrongLimit;

@@ -21,8 +21,8 @@ const NOTHING: Uint8Array = new Uint8Array();
 
 export class WriteNames implements Names {
   /**
-   * Caches the last hash that `#idOf` computed. All operation ids of one client have the same prefix, and they arrive
-   * in bursts.
+   * `#idOf` scopes an operation id to a token by hashing the id's first bytes, `head`. This caches its last result. It
+   * often hits, because all operation ids of one client begin with the same bytes, and they arrive in bursts.
    */
   #last = { token: "", head: NOTHING, hash: NOTHING };
 
@@ -41,8 +41,9 @@ export class WriteNames implements Names {
 
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand {
     const { primitives, releases } = this;
-    // For a write without a context, the command line sends `current` where a program sends nothing. Hash both alike,
-    // so that a retry through the other interface is recognised as the same write.
+    // For a write without a causal context, the command line sends the special context `current` ("replace whatever is
+    // there"), whereas a program sends none. Compute the write's checksum as if both had sent none, so that a retry
+    // through the other interface is recognised as the same write.
     const checked = isPlain(put) && isCurrentContext(put.context) ? { ...put, context: NOTHING } : put;
     const sent = operationTag(primitives, idempotencyKey, checked, attempt);
     const tag = this.#tagOf(token, put, sent);
@@ -65,9 +66,9 @@ export class WriteNames implements Names {
   }
 
   /**
-   * Returns the write's causal context. If the context says that this write follows an earlier write, that write's
-   * operation id is scoped to the token, like all ids. So a write can follow only a write that was sent with the same
-   * token.
+   * Returns the write's causal context. A context may refer to an earlier write by its operation id, if the client
+   * builds on that write before it has the response. That id is scoped to the sender's token here, as the earlier
+   * write's own id was. So a write can build only on a write that was sent with the same token.
    */
   #contextOf(token: string, { context }: PutCommand): Uint8Array {
     const sent = parseFollowingContext(context);
@@ -100,8 +101,9 @@ export class WriteNames implements Names {
 }
 
 /**
- * Whether the write is a put or delete of an eventually consistent key. The operation id of such a write keeps the
- * client's counter in its last bytes, because `replacesOwn` finds the client's earlier writes by that counter.
+ * Whether the write is a put or delete of an eventually consistent key. Its operation id ends with the client's counter
+ * of its writes, and that part must stay readable when the id is scoped to a token. The option `replacesOwn` uses the
+ * counter to find and replace the same client's earlier writes.
  */
 function isPlain({ id, patch }: PutCommand): boolean {
   return patch === undefined && !isRegister(id);

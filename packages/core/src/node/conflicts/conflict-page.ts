@@ -63,7 +63,8 @@ function* select(node: ConflictParts, verdicts: ConflictVerdicts, request: Reque
   const counts = new Map<number, number>();
   const others = new Map<number, number>();
   const unchecked = new Map<number, number>();
-  // Holds up to one conflict more than the page, which shows whether a further page exists.
+  // Collects up to one conflict more than the requested page may contain. That extra one shows whether a further page
+  // exists.
   let page: Candidate[] = [];
   const whole = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
   const span = isDirect ? restOf(whole, openSpan(openKinds.conflict, afterId).from) : whole;
@@ -115,8 +116,8 @@ function filterOf({ primitives, placements, stats }: ConflictParts, request: Req
 }
 
 /**
- * Reads a key's record, and builds its line for the list of conflicts. Gives undefined if the conflict has been
- * resolved meanwhile.
+ * Reads a key's record, and builds the entry that describes the key in a list of conflicts. `done` gets undefined if
+ * the conflict has been resolved meanwhile.
  */
 function describe(
   node: ConflictParts,

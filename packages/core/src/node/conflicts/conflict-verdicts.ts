@@ -17,8 +17,9 @@ import { Pacing } from "../replica/pacing.js";
 import type { ConflictParts } from "./collaborators.js";
 
 /**
- * Since when a key has needed a person to resolve it, in milliseconds since the epoch. Null if its siblings merge
- * without a conflict, and undefined if that is not known yet.
+ * Whether a key with siblings has a conflict that a person must resolve. If it has, this is the time since which it
+ * has, in milliseconds since the epoch. It is null if the siblings merge without a conflict, and undefined if that is
+ * not known yet.
  */
 export type Verdict = number | null | undefined;
 
@@ -32,7 +33,10 @@ export interface Disputed {
   readonly conflict: Conflict;
 }
 
-/** How many merges, and how much time, one request for a list may still spend. */
+/**
+ * A request to list conflicts merges keys' siblings, to see which keys really conflict. This is how many such merges,
+ * and how much time, the request may still spend.
+ */
 interface Budget {
   merges: number;
   ms: number;
@@ -40,14 +44,16 @@ interface Budget {
 
 const LIST_BUDGET: Readonly<Budget> = { merges: 512, ms: 400 };
 /**
- * Merging pauses after this many merges or milliseconds, so that requests can run. A background sweep pauses for
- * `REST_FACTOR` times as long as it has worked.
+ * The loop that merges keys' siblings, to see which keys really conflict, pauses after this many merges or
+ * milliseconds, so that requests can run. When it runs in the background, it pauses for `REST_FACTOR` times as long as
+ * it has worked.
  */
 const TURN = { merges: 32, ms: 4 };
 const REST_FACTOR = 3;
 /**
- * An index entry identifies its versions only by the millisecond in which they were written. So while a version is
- * younger than this, another state may still get an identical entry, and no verdict is remembered for it.
+ * Whether a key's siblings merge without a conflict is cached under the key's entry in the sorted index. That entry
+ * identifies the versions only by the millisecond in which they were written, so a further write could still give an
+ * identical entry. Nothing is therefore cached while one of the versions is younger than this.
  */
 const SETTLED_MS = 100;
 const NO_RULES: MergeRules = {};
@@ -59,8 +65,9 @@ export class ConflictVerdicts {
    */
   #known = new Map<number, number | null>();
   /**
-   * During a sweep: the verdicts that are still in use. At its end they replace `#known`, which drops the outdated
-   * ones.
+   * A background pass (`#sweep`) visits all keys with siblings. While it runs, this collects the cached verdicts
+   * (whether a key's siblings conflict) that are still in use. At the end of the pass, it replaces the cache `#known`,
+   * which drops the outdated verdicts.
    */
   #kept: Map<number, number | null> | undefined;
   #sweptSize = 0;
@@ -88,8 +95,9 @@ export class ConflictVerdicts {
     const verdicts = keys.map((each) => this.#recall(each));
     if (!verdicts.includes(undefined)) return verdicts;
     const begunMs = clock.monotonicMs();
-    // The list stops waiting when its time budget is used up, because a large value may wait long for a worker. That
-    // merge goes on, and its verdict serves the next list.
+    // Merge the keys for which it is not known yet whether their siblings conflict. The request to list conflicts stops
+    // waiting when its time budget is used up, because a large value may wait long for a worker. That merge goes on,
+    // and its result is cached for the next request.
     if (budget.ms > 0 && budget.merges > 0)
       yield* first(
         sleep(clock, budget.ms, "the merges of a list"),
@@ -102,8 +110,8 @@ export class ConflictVerdicts {
   }
 
   /**
-   * In the background, finds a verdict for every key with siblings that this node owns, and forgets the verdicts on
-   * conflicts that have ended.
+   * A background pass over all keys with siblings that this node owns. It finds out and caches for each whether its
+   * siblings merge or conflict, and drops the cached results for conflicts that have ended.
    */
   *#sweep(): Task {
     const { order, placements, clock } = this.node;
@@ -124,7 +132,10 @@ export class ConflictVerdicts {
     this.#sweptSize = kept.size;
   }
 
-  /** Fills in the missing `verdicts` by merging those keys, one after the other, for as long as `mayMerge` allows. */
+  /**
+   * `verdicts` says for each of `keys` whether its siblings conflict. This fills in the missing ones by merging those
+   * keys' siblings, one key after the other, for as long as `mayMerge` allows.
+   */
   *#fill(keys: readonly Disputed[], verdicts: Verdict[], restFactor: number, mayMerge: () => boolean): Task {
     const { clock } = this.node;
     let merges = 0;
@@ -142,7 +153,8 @@ export class ConflictVerdicts {
   }
 
   #recall(key: Disputed): Verdict {
-    // A value that is concurrent with a delete always needs a person: no merge can decide between the two.
+    // If a value is concurrent with a delete, a person must always resolve that conflict: no merge can decide between
+    // the two.
     if (key.conflict.deleted) return key.conflict.sinceMs;
     const tag = this.#tagOf(key);
     const verdict = this.#known.get(tag);
@@ -151,8 +163,8 @@ export class ConflictVerdicts {
   }
 
   /**
-   * Merges one key's siblings to find its verdict. The verdict is remembered even if the list that wanted it has
-   * stopped waiting.
+   * Merges one key's siblings to find out whether they conflict. The result is cached even if the request that wanted
+   * it has stopped waiting.
    */
   #merge(disputed: Disputed, done: (verdict: Verdict) => void): void {
     const { primitives, placements, replica, states, clock, entryCheck, releases } = this.node;
@@ -171,8 +183,8 @@ export class ConflictVerdicts {
       const tag = this.#tagOf(disputed);
       compute(primitives, WAITING_SINCE, { versions, rules: this.#rulesOf(open) }, (since) => {
         if (!since.ok && since.failure.code === NOT_COMPUTED.code) return done(undefined);
-        // If the merge has failed, for example because the siblings are too large, the key counts as a conflict for a
-        // person.
+        // If merging the siblings has failed, for example because they are too large, the key counts as a conflict that
+        // a person must resolve.
         const sinceMs = since.ok ? since.value : conflict.sinceMs;
         const verdict = sinceMs === null ? null : Math.min(sinceMs, conflict.sinceMs);
         if (isSettled && this.#known.size < limits.conflictVerdictsMax) {
@@ -189,8 +201,8 @@ export class ConflictVerdicts {
   }
 
   /**
-   * The hash under which a key's verdict is remembered. It changes with the key's versions, with the bucket's rules,
-   * and when a version expires.
+   * The hash under which it is cached whether this key's siblings conflict. It changes with the key's versions, with
+   * the bucket's merge rules, and when a version expires.
    */
   #tagOf({ entry, open, conflict }: Disputed): number {
     const { primitives } = this.node;

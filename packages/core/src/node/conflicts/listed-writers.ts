@@ -11,8 +11,8 @@ import type { Sibling } from "../../versions/sibling.js";
 import type { ConflictParts } from "./collaborators.js";
 
 /**
- * How many bytes of values may be merged for one page. That is enough for a thousand conflicts of two values with 1 KiB
- * each.
+ * To name the writers in a list of conflicts, each key's siblings are merged. This is how many bytes of values may be
+ * merged for one page of that list. It is enough for a thousand conflicts of two values with 1 KiB each.
  */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -22,8 +22,10 @@ export class ListedWriters {
   constructor(readonly node: ConflictParts) {}
 
   /**
-   * Returns the writers of a key's conflicting values. If the page has no budget left for a merge, it returns the
-   * writers of the versions instead; or none, if those may only have stored other writers' values again.
+   * Returns the names of the clients that wrote a key's conflicting values, for a page of the list of conflicts. That
+   * takes a merge. If the page's budget for merges is used up, it returns the writers of the key's versions instead. It
+   * returns no names if those could mislead, because a version may only carry a conflicting value that another client
+   * wrote.
    */
   of(id: Uint8Array, versions: readonly Sibling[]): string[] {
     const { primitives, buckets, releases } = this.node;

@@ -36,15 +36,20 @@ export class Channel implements LinkListener {
   movedAtMs: number;
   /**
    * Whether the other site's greeting has shown that it has the current revision of the link protocol. Only then can
-   * large states be sent in pieces, and cursors with their spans.
+   * large states be sent in pieces, and cursors with their `spans` (later ranges of a change feed that are already
+   * replicated).
    */
   isCurrent = false;
   /**
-   * The size of a large state that is being sent in one message, because the other site has release 0.3. Nothing
-   * reports its progress, and responses queue behind it, so timeouts are extended by its transfer time.
+   * Release 0.3 cannot receive a state in pieces, so a large state goes to such a site in one message. This is the size
+   * of that state while it is being sent, and otherwise 0. Nothing reports its progress, and other messages queue
+   * behind it. So the connection's timeouts are extended by the time that its transfer may take.
    */
   unseenBytes = 0;
-  /** For each batch of this connection that is waiting for memory, the time at which it began to wait. */
+  /**
+   * For each batch of keys on this connection that is waiting for its part of the memory that all links share: the time
+   * at which it began to wait.
+   */
   readonly claimsSinceMs = new Map<object, number>();
   /** Whether the transport has refused the connection, for example because of a wrong token or certificate. */
   isRefused = false;
@@ -88,8 +93,8 @@ export class Channel implements LinkListener {
   }
 
   /**
-   * Waits for the other site's next message of this kind and batch. If `fits` returns false for that message, the
-   * connection ends.
+   * Waits for the other site's next message of this kind, for the batch of keys with the number `batch`. If `fits`
+   * returns false for that message, it counts as a protocol error, and the connection ends.
    */
   next<Kind extends LinkMessage["kind"]>(
     kind: Kind,
@@ -162,11 +167,12 @@ export class Channel implements LinkListener {
    */
   claim(room: Room, link: string, bytes: number, held: (() => void)[]): Task {
     return waitFor("memory for a batch", (done) => {
-      // While the channel is closing, one of its batches may free the memory that another of its batches is waiting
-      // for. That batch must not continue.
+      // While this connection is closing, one of its batches of keys may free the memory that another of its batches is
+      // waiting for. The waiting batch must not continue then.
       const run = (): void => void (this.claimsSinceMs.delete(held) && this.#isOpen && done());
-      // `held` is empty once the caller has handed the memory to a task that outlives the connection. Closing the
-      // connection would then free nothing.
+      // If another link needs the memory, it is freed by closing this connection. But `held`, the list of functions
+      // that free it, is empty once the caller has handed them to a task that outlives the connection. Closing would
+      // then free nothing.
       const evict = (): void => void (held.length > 0 && this.halt(EVICTED));
       this.claimsSinceMs.set(held, this.environment.clock.monotonicMs());
       room.take({ link, bytes, run, evict }, (free) => void held.push(free));
@@ -174,10 +180,10 @@ export class Channel implements LinkListener {
   }
 
   /**
-   * Starts a timeout for an expected response, and returns the function that cancels it. The channel is closed if
-   * nothing but heartbeats arrives for a minute, or if the wait is far too long for `bytes`. There is no fixed
-   * deadline, because on a slow connection a response may be queued behind any amount of data. `onSlow` is called after
-   * each minute of waiting.
+   * Starts a timeout for a response from the other site, and returns the function that cancels it. The connection is
+   * closed if nothing but heartbeats arrives for a minute, or if the wait is far longer than the transfer of `bytes`
+   * could take. There is no fixed deadline, because on a slow connection a response may be queued behind any amount of
+   * data. `onSlow` is called after each minute of waiting.
    */
   expect(what: string, bytes = 0, onSlow?: () => void): () => void {
     const { clock } = this.environment;

@@ -19,14 +19,15 @@ export interface CheckpointsOptions {
 }
 
 /**
- * Even an idle link saves its position this often, so that the time of its last sync is about right in its status after
- * a restart.
+ * A link's saved position also records when the two sites were last in sync, which the link's status shows after a
+ * restart. So even an idle link saves its position this often, to keep that time about right.
  */
 const RESAVE_MS = 60_000;
 const SAVE_ATTEMPTS = 5;
 /**
- * For this long after a change, checkpoints are sent every `EAGER_PAUSE_MS` instead of at the heartbeat interval,
- * because an operator may be waiting for the link to report that it is in sync.
+ * Checkpoints are the periodic messages by which the sites learn how far they are in sync. For this long after a
+ * change, they are sent every `EAGER_PAUSE_MS` instead of at the longer heartbeat interval, because an operator may be
+ * waiting for the link to report that it is in sync.
  */
 const EAGER_MS = 2_000;
 const EAGER_PAUSE_MS = 500;
@@ -40,8 +41,8 @@ export class Checkpoints {
   #copiedAtMs = -Infinity;
   #copy: "kept" | "writing" | "outdated" = "kept";
   /**
-   * `#ownMs` and `#otherMs` are the times up to which this site's and the other site's writes have been replicated.
-   * Each is on the monotonic clock of the site that made the writes.
+   * All writes that this site acknowledged before the time `#ownMs` have been replicated to the other site. `#otherMs`
+   * says the same of the other site's writes. Each time is on the monotonic clock of the site that made the writes.
    */
   #ownMs = 0;
   #otherMs = 0;
@@ -100,8 +101,8 @@ export class Checkpoints {
   }
 
   /**
-   * Stores at this site a copy of how far the other site has confirmed its change feeds, so that each member can count
-   * its unsent keys while there is no connection. The write continues even if the connection ends.
+   * Stores at this site a copy of the other site's position in this site's change feeds. With it, each member can count
+   * its unsent keys while the link has no connection. The write continues even if the connection ends.
    */
   keepCopy(): void {
     if (this.#copy !== "kept") return void (this.#copy = "outdated");
@@ -120,7 +121,10 @@ export class Checkpoints {
     });
   }
 
-  /** Handles a checkpoint from the other site: saves the position in it, and responds with `saved`. */
+  /**
+   * Handles a `checkpoint` message, in which the other site says how far its change feeds have been replicated here.
+   * Saves that position, and responds with `saved`.
+   */
   checkpoint(message: LinkMessage<"checkpoint">): void {
     const { channel, link } = this.agreement;
     if (this.#isSaving || message.cursors.some(({ bucket }) => !link.terms.buckets.includes(bucket)))

@@ -53,8 +53,9 @@ export class CopyService {
     const copies = yield* all(reads, READS_AT_ONCE);
     const said = { kind: "link-copies-said", copies } as const;
     if (copies.every(({ bytes }) => bytes === 0)) return said;
-    // A read also returns writes that are not fsynced yet, and no state may leave this site before it is on disk. So
-    // wait for an empty write, which completes after all earlier ones, and check that none of them was rolled back.
+    // The reads above may have returned writes that are not fsynced yet, and no state may leave this site before it is
+    // on disk. So wait for an empty write, which completes after all earlier ones. Then check that no write was undone
+    // meanwhile because the disk refused it.
     const error = yield* wait<StorageError | undefined>((done) => storage.apply({}, done));
     return error === undefined && replica.writer.rollbacks === rollbacks ? said : DISK_FULL;
   }
@@ -67,8 +68,9 @@ export class CopyService {
   }
 
   /**
-   * Reads this member's copy of one key. The result has only the digest, without the state, if the requesting member
-   * already has that state, or if the response has no `room` left for it.
+   * Reads this member's copy of one key, for the member that holds a link's connection. The result has only the digest,
+   * without the state, if that member already has the state. The same holds if the state is larger than `room`, the
+   * bytes that are left in the response.
    */
   *#read(asked: AskCopies["keys"][number], room: { bytes: number }): Task<ShownCopy> {
     const { placements, fence, replica } = this.options;
@@ -96,8 +98,8 @@ export class CopyService {
     const arrived = isReadOnly ? yield* this.#pastReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;
     if (arrived === undefined) return UNREAPED;
-    // If this member is the key's only owner, only the other site's state can repair a damaged record. So that state
-    // counts as complete (I662).
+    // If this member is the key's only owner, only the other site's state can repair a damaged record. So that state is
+    // trusted to contain all writes of the key, and merging it ends the record's damage (I662).
     const isComplete = placements.of(key.partition).all.length === 1;
     let problem: string | undefined;
     const status = yield* wait<StoredStatus>((done) =>
@@ -110,9 +112,9 @@ export class CopyService {
   }
 
   /**
-   * For the calling site of a read-only link: adjusts an arrived state so that it replaces local tombstones which the
-   * other site has already reaped (reaped-elsewhere.ts). Returns undefined if a local tombstone would still hide the
-   * value. The value is then refused until that tombstone has been reaped here too.
+   * For the calling site of a read-only link: adjusts a state from the other site, so that it replaces local tombstones
+   * which that site has already reaped (reaped-elsewhere.ts). Returns undefined if a merge would still let a local
+   * tombstone win over the arrived value. The state is then refused until that tombstone has been reaped here too.
    */
   *#pastReaped(key: KeyId, arrived: Parsed): Task<Parsed | undefined> {
     const { replica, states, linked } = this.options;

@@ -85,8 +85,9 @@ export class Exchange {
   }
 
   /**
-   * Does whatever is due: offers keys, polls the change feeds, and sends checkpoints. It is called on progress, and
-   * must also be called periodically.
+   * Does whatever is due on this link's connection: offers keys to the other site, polls the members' change feeds, and
+   * tells the other site which position to save. It is called whenever one of those has made progress, and must also be
+   * called periodically.
    */
   step(): void {
     this.#ageIfDue();
@@ -143,8 +144,8 @@ export class Exchange {
   }
 
   /**
-   * Tells the other site which keys are held back as too large for the connection. That site may be a device whose
-   * operator cannot see this site's status.
+   * Tells the other site which keys this site is holding back, because their states are too large to arrive before the
+   * connection breaks. The other site may be a device whose operator cannot see this site's status.
    */
   #tellHeld(): void {
     const held = this.cuts.hasLimit ? this.#keysThat(({ bytes }) => this.cuts.isTooLarge(bytes)) : [];
@@ -181,8 +182,10 @@ export class Exchange {
   }
 
   /**
-   * Periodically forgets which states the other site is known to have. After `keepDeletes`, that site may have reaped a
-   * key. If a third site then brings the key back with `--merge`, it must be sent again.
+   * States that the other site is known to have are not offered again. That knowledge must expire, so this periodically
+   * drops the older part of it. The other site may reap a deleted key once the link's period for keeping tombstones
+   * (`keepDeletes`) is over. If a third site is then linked with `--merge` and brings the key's old state back, that
+   * state must be sent again.
    */
   #ageIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();

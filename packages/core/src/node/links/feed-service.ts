@@ -43,17 +43,18 @@ export interface FeedServiceOptions {
   readonly siteNames: Pick<SiteNames, "hasSitesBehind">;
   readonly boot: { readonly isInQuestion: boolean };
   /**
-   * The random number that this member drew when it started. Cursors include it, so that an old copy of the data
-   * directory can be detected.
+   * A random number that this member drew when its process started. It is part of the cursors in this member's change
+   * feed. If the other site later presents a cursor with a number that the member does not remember, the member runs on
+   * an old copy of its data directory.
    */
   readonly mark: number;
 }
 
 const HISTORY = "feed-history";
 /**
- * A write that erases the record of how far this member has served its change feed. It is for a member that has lost
- * data which the other members still have. Without it, the other site's cursors would look like proof that this whole
- * site was rolled back.
+ * A member records how far it has served its change feed. A cursor from the other site beyond that point normally
+ * proves that this whole site was restored to an earlier state. This write erases that record. It is for a member that
+ * alone has lost data, which the other members still have, so that the link does not draw that conclusion.
  */
 export const FORGET_FEED_HISTORY: MetaWrite = { name: HISTORY, value: Uint8Array.of(0) };
 
@@ -76,8 +77,8 @@ export class FeedService {
   }
 
   /**
-   * Loads the feed's history and the links' released positions from disk. Until that is done, the member refuses to
-   * serve its change feed.
+   * Loads from disk how far this member has served its change feed in earlier starts, and up to which feed number each
+   * link allows tombstones to be reaped. Until that is done, the member refuses to serve its change feed.
    */
   *load(): Task {
     const { environment, storage, linkHolds, feedNumbers } = this.#options;
@@ -87,8 +88,9 @@ export class FeedService {
     const bytes = outcome.kind === "found" ? unseal(primitives, HISTORY, outcome.value) : undefined;
     const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
     this.#history = bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
-    // Replace a damaged history at once. Otherwise each later start would find it damaged again, and would also forget
-    // the starts in between.
+    // The stored history of how far this member has served its change feed in earlier starts is damaged. Replace it at
+    // once. Otherwise each later start would find it damaged again, and could not check cursors from the starts in
+    // between either.
     if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
   }
 
@@ -112,9 +114,10 @@ export class FeedService {
     if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
-    // Tell the garbage collection of expired values up to when the other site's edits have arrived. If that site relays
-    // the writes of further sites, the link's sync time says nothing about those. So report 0, and leave it to the site
-    // in between to remove the expired edits.
+    // An expired document may be removed only when the other site's edits from before its expiry have arrived, because
+    // a concurrent edit can extend its life. So tell that garbage collection up to which time they have. If the other
+    // site relays the writes of further sites, the link's sync time says nothing about those. Then report 0, and leave
+    // it to that site to remove the expired documents.
     linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
     const askedMs = clock.monotonicMs();
     const { end } = feedNumbers;
@@ -146,8 +149,8 @@ export class FeedService {
     const pages: FeedPage[] = [];
     let left = limit;
     for (const { saved, after } of feeds) {
-      // A bucket may use only half of the remaining limit, unless it is the last one. So a busy bucket cannot starve
-      // the buckets after it.
+      // The request limits the number of feed entries for all its buckets together. Each bucket but the last may use
+      // only half of what is left of that limit, so that a busy bucket cannot starve the buckets after it.
       const page = yield* this.page(
         saved.bucket,
         after,
@@ -161,8 +164,9 @@ export class FeedService {
     if (replica.writer.rollbacks !== rollbacks) return DISK_FULL;
     if (left === limit) return said;
 
-    // Respond only after an fsync, which storing the history provides. Otherwise a crash could undo a listed entry, and
-    // bring back the key's previous entry at a number that the reader's cursor has already passed (I645).
+    // Respond only when the writes that these feed entries list are on disk. Storing how far the feed was served (its
+    // history) ensures that with its fsync. Otherwise a crash could undo a listed write, and bring back the key's
+    // previous entry at a feed number that the other site's cursor has already passed (I645).
     const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
     if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
     return said;

@@ -53,7 +53,7 @@ export interface Agreement {
   readonly cursors: readonly Cursor[];
   readonly pass: number;
   readonly keepDeletesMs: number;
-  /** The wall-clock time that the other site last reported. */
+  /** The other site's wall-clock time, as it last reported it, in milliseconds since the epoch. */
   otherMs: number;
 }
 
@@ -76,7 +76,10 @@ export class Handshake {
    * token is for.
    */
   isGreeted = false;
-  /** The count of resyncs in this site's greeting. When it rises, the other site offers all its keys again. */
+  /**
+   * How often this site has needed all keys to be sent again (a resync), at an operator's request or after a loss of
+   * data. It is sent in this site's greeting. When the other site sees that it has risen, it offers all its keys again.
+   */
   readonly resyncs: number;
 
   constructor(
@@ -88,8 +91,9 @@ export class Handshake {
   }
 
   /**
-   * Performs the handshake. The calling site adopts the bucket settings and stores the pairing before the inviting site
-   * does. So the inviting site pairs only with a site that already has its settings.
+   * Performs the handshake of a link's connection. The calling site adopts the inviting site's bucket settings, and
+   * stores the pairing, before the inviting site stores it. So the inviting site pairs only with a site that already
+   * has its settings.
    */
   *run(): Task<Agreement> {
     const { environment, linked } = this.options;
@@ -141,8 +145,9 @@ export class Handshake {
   }
 
   /**
-   * Refuses a site of release 0.3, which does not understand a link with a prefix or a read-only link. Even a probe
-   * from that site is refused, so that it does not store the link (I1075).
+   * Refuses a site of release 0.3, if this link is limited to a key prefix or is read-only: that release understands
+   * neither. Even a probe, by which a site asks what its token is for before it adds the link, is refused. So that site
+   * does not store the link (I1075).
    */
   *#refuseEarlier({ side }: Greeting): Task {
     this.isGreeted = side.link !== "";
@@ -204,8 +209,8 @@ export class Handshake {
     const { linkFacts, onQuorum, positions } = this.options;
     const { link } = this;
     if (pairing === link.pairing) return;
-    // This member may have made its decision from an outdated view of the link. So publish the pairing only if the link
-    // is still unchanged, and no rival link has replaced it.
+    // This member may have chosen the pairing from an outdated view of the link. So publish it only if the link is
+    // still unchanged, and no conflicting link, such as one with the same name, is used in its place.
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
         ? linkFacts.publish(link.id, "pairing", pairing, made)
@@ -214,7 +219,8 @@ export class Handshake {
     const now = linkFacts.get(link.id);
     if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
       return yield* this.channel.quit(CHANGED);
-    // Each pairing has its own saved position, so delete the position of the previous pairing.
+    // Each pairing has its own saved position in the other site's change feeds. If the link had another pairing before,
+    // delete that one's position.
     if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing)) positions.forget(link);
     this.link = now;
   }

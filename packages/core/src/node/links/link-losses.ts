@@ -1,7 +1,7 @@
 /**
- * A site that has lost records may lack keys that it has already confirmed to linked sites. So it counts its losses,
- * and adds them to the count of resyncs in its greeting. When that count rises, the other sites offer all their keys
- * again (I662).
+ * A site that has lost records may lack keys that it has already confirmed to linked sites. So it counts such losses.
+ * Its greeting on each link has a count of *resyncs*, which includes them. When the other site sees that count rise, it
+ * offers all its keys again (I662).
  */
 import type { Outcome } from "../../base/failure.js";
 import { IDLE, noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
@@ -15,8 +15,8 @@ import type { LinkFacts } from "../membership/link-facts.js";
 import type { MemberTable } from "../membership/members/member-table.js";
 
 /**
- * A flag on disk that says that this member has lost records. It is removed once the loss counter of every link has
- * been incremented.
+ * A flag on disk that says that this member has lost records, which linked sites must send again. It is removed once
+ * the member has incremented each link's counter of losses, which makes the other site offer all its keys again.
  */
 export const UNCOUNTED_LOSS: MetaWrite = { name: "uncounted-loss", value: YES };
 
@@ -40,8 +40,9 @@ export class LinkLosses {
   ) {}
 
   /**
-   * Increments every link's loss counter after each loss. It waits while `canServe` is false, because this member may
-   * then have missed facts, and may not know the current counts.
+   * Whenever this member has lost records, increments each link's counter of losses, which makes the other site offer
+   * all its keys again. It waits while `canServe` is false, because this member may then have missed facts, and may not
+   * know the counters' current values.
    */
   *run(canServe: () => boolean): Task {
     const { clock } = this.environment;
@@ -73,8 +74,9 @@ export class LinkLosses {
   }
 
   /**
-   * The count of resyncs for the link's greeting: those that an operator asked for, plus the losses of records, plus
-   * the members that were wiped or removed without handing their data over.
+   * How often this site has needed all keys of the link to be sent again (a resync). It sends this count in its
+   * greeting. It is the number of resyncs that an operator asked for, plus the losses of records, plus the members that
+   * were wiped or removed without handing their data over.
    */
   resyncsOf({ terms, losses = 0 }: SiteLink): number {
     const { ring } = this.memberTable;

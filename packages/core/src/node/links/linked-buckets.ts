@@ -29,7 +29,7 @@ export class LinkedBuckets {
     readonly links: LinkFacts,
   ) {}
 
-  /** The bucket's settings that a calling site adopts from this one, as JSON. */
+  /** The settings of a bucket that this site sends in its greeting, as JSON. A site that calls this one adopts them. */
   settingsOf(bucket: string): string {
     const called = this.links.of(bucket).find(isCalling);
     const sources = sourcesThrough(called === undefined ? "" : sourcesOf(called, bucket), this.#cluster);
@@ -37,8 +37,8 @@ export class LinkedBuckets {
   }
 
   /**
-   * For each bucket in the inviting site's greeting, which must already be validated: the settings to adopt, and which
-   * of them differ here.
+   * Returns, for each bucket in the inviting site's greeting, the settings that this site must adopt, and which of them
+   * differ from its current ones. The greeting must already be validated.
    */
   adoptions(link: SiteLink, { buckets }: Greeting): Adoption[] {
     return buckets.map(({ name: bucket, settings: json }) => {
@@ -62,8 +62,10 @@ export class LinkedBuckets {
   /** Returns why the link's buckets can't be replicated now, or undefined if they can. */
   obstacle(link: SiteLink): string | undefined {
     const { terms } = link;
-    // An invited link must be at least as narrow as a link that this site calls for the same bucket. Check that again
-    // here, because two members may have created the two links concurrently.
+    // A bucket may have two links: one on which this site is the inviting site, and one on which it is the calling
+    // site. The first must be at least as restricted (by key prefix, or as read-only) as the second, or it could bring
+    // changes that cannot be passed on. Check that again here, because two members may have created the two links
+    // concurrently.
     for (const bucket of isCalling(link) ? [] : terms.buckets) {
       const called = this.links.narrowCallOf(bucket);
       const problem = called && widerProblem(bucket, terms, called.terms);
@@ -90,8 +92,9 @@ export class LinkedBuckets {
   }
 
   /**
-   * Returns the link that a member's request refers to. Returns undefined if this member must not take part, because it
-   * does not know the link, the link is blocked, or the requester has different settings for it.
+   * Returns the link that another member's request refers to. Returns undefined if this member must not serve the
+   * request: it does not know the link, the link's buckets cannot be replicated now, or the requester has different
+   * settings for the link.
    */
   agreedOn({ link: id, shape }: OfLink): SiteLink | undefined {
     const link = this.links.get(id);

@@ -70,8 +70,9 @@ interface Running {
   /** How many consecutive connection attempts the other site has refused. */
   refusals: number;
   /**
-   * The earliest time for the next attempt to load the link's last sync time from its saved position. It is Infinity
-   * while that is being loaded, and afterwards.
+   * The link's status shows when the two sites were last in sync. After a restart, that time must be loaded once from
+   * the link's saved position. This is the earliest time for the next attempt to load it. It is Infinity during an
+   * attempt, and after one has succeeded.
    */
   loadAtMs: number;
 }
@@ -83,8 +84,9 @@ const TICK_MS = 250;
  */
 const REDIAL_MS = { first: 100, last: 3_000, lastAfterRefusals: 300_000 };
 /**
- * The member that should connect may be up but unable to reach the other site. So the next `count` members in the
- * link's order try too, each after a further `afterMs` without a connection.
+ * For each link, the calling site's members are ranked, and the first one that is up opens the connection. That member
+ * may be unable to reach the other site. So the next `count` members in the ranking try too, each after a further
+ * `afterMs` without a connection.
  */
 const STAND_IN = { afterMs: 10_000, count: 2 };
 /** The maximum number of connections for one link at this member. A further connection closes the oldest. */
@@ -123,8 +125,8 @@ export class Links implements LinkApi {
   }
 
   /**
-   * Converts a token to the form in which `LinkTerms.secret` stores it: encrypted at the calling site, and hashed at
-   * the inviting site.
+   * Converts a link's token to the form in which the link's settings store it (`LinkTerms.secret`). The calling site
+   * must send the token, and so stores it encrypted. The inviting site only checks it, and so stores its hash.
    */
   secretOf(token: string, isForCalling: boolean): string {
     const { primitives } = this.#options.environment;
@@ -208,7 +210,8 @@ export class Links implements LinkApi {
       running.scope.start(this.#loadTimes(running));
     const successor = linkFacts.successorOf(link);
     if (successor === undefined) return isCalling(link) ? this.#call(running) : "a call of the other site";
-    // Remove a link that a rival has permanently replaced. Otherwise it would block the reaping of tombstones forever.
+    // Remove this link if a conflicting one, such as one with the same name, has permanently taken its place. Otherwise
+    // it would block the reaping of tombstones forever, because no site would confirm them.
     if (isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
     return `its removal, because the link ${successor.terms.name} replaces it`;
   }
@@ -348,11 +351,12 @@ export class Links implements LinkApi {
       running.connections.delete(connection);
       if (connection.exchange?.isFlowing !== true) running.address++;
       else if (this.#running.get(link.id) === running) running.unsent = connection.exchange.end();
-      // A connection that has replicated for a while resets the backoff, even if the link did not catch up during that
-      // time.
+      // Reset the backoff between connection attempts if this connection has replicated for a while, even if the link
+      // did not catch up during that time.
       if (connection.exchange?.isFlowing && channel.heardAtMs - calledMs > REDIAL_MS.last) running.failures = 0;
       running.refusals = channel.isRefused ? running.refusals + 1 : 0;
-      // A probe only asks what a token is for, so its end must not change the link's status.
+      // Report the end of the connection in the link's status, unless it was only a probe, by which another site asks
+      // what its token is for.
       if (isCalling(link) || handshake.isGreeted) this.#ended(running, link, halt);
     };
     channel.scope.after(linkLimits.batchMs, () => this.#demandFlow(connection));
@@ -367,8 +371,9 @@ export class Links implements LinkApi {
   }
 
   /**
-   * Ends a connection whose handshake takes too long. While data keeps arriving, the check is postponed up to
-   * `looksLeft` times, because the positions of many members and buckets take long on a slow connection.
+   * Ends a connection that takes too long to finish its handshake and begin replicating. While data keeps arriving,
+   * this check is postponed up to `looksLeft` times. The handshake carries a cursor for each member and bucket, which
+   * can take long on a slow connection.
    */
   #demandFlow(connection: Connection, looksLeft = 10): void {
     const { channel } = connection.handshake;

@@ -41,9 +41,10 @@ export interface KeyToRead {
 
 export type KeyRead =
   /**
-   * The key was read. `body` is the merged state, or empty if the key is absent, and `digests` are those of the copies
-   * merged into it. `missed` names the members that listed the key in their feed, but whose copy may be missing from
-   * `body`. `kept` is the digest that a majority of the owners have, if any.
+   * The result for a key that a link has read from its owners. `body` is the merged state, or empty if the key is
+   * absent, and `digests` are those of the copies merged into it. `missed` names the members whose change feed listed
+   * the key, but whose copy may be missing from `body`. `kept` is the digest of the state that a majority of the owners
+   * have, if there is one.
    */
   | {
       readonly body: Uint8Array;
@@ -71,14 +72,20 @@ interface Round<Item, Answer> {
   readonly whom: (poll: Poll<Item, Answer>) => readonly string[];
   readonly request: (polls: readonly Poll<Item, Answer>[], member: string) => LinkRequest;
   readonly answersIn: (reply: Message | NoReply) => readonly Answer[];
-  /** Whether the responses so far decide the result for this key, so that further ones are not needed. */
+  /**
+   * Whether the members' responses about one key, collected in `poll`, already determine the result for that key, so
+   * that further responses need not be awaited.
+   */
   readonly isDecided: (poll: Poll<Item, Answer>) => boolean;
 }
 
 export class Majorities {
   constructor(readonly options: MajoritiesOptions) {}
 
-  /** Returns for each offered key whether a majority of its owners have exactly the offered state on disk. */
+  /**
+   * For each key that the other site has offered: whether a majority of the key's owners at this site have exactly the
+   * offered state on disk.
+   */
   *have(of: OfLink, keys: readonly Offered[]): Task<boolean[]> {
     const has = (poll: Poll<Offered, ShownCopy>): boolean => isKept(poll, poll.item.digest);
     const round: Round<Offered, ShownCopy> = {
@@ -135,9 +142,9 @@ export class Majorities {
   }
 
   /**
-   * Before states are sent over a read-only link, stores those that a majority of the owners do not have yet. Otherwise
-   * this site could lose a version together with its single owner. The read-only caller never offers it back, so the
-   * two sites would differ permanently (I1076).
+   * Before states are sent over a read-only link, stores each of them on a majority of its owners here, unless it is
+   * there already. Otherwise this site could send a version that only one owner has, and then lose that owner. The
+   * other site never sends anything back over a read-only link, so the two sites would differ permanently (I1076).
    */
   *settle(of: OfLink, keys: readonly KeyToRead[], reads: readonly KeyRead[]): Task<KeyRead[]> {
     const unsettled = reads.flatMap((read, at) =>
@@ -170,8 +177,9 @@ export class Majorities {
   }
 
   /**
-   * Sends one batched request to each member involved, and waits until each key is decided or all members have
-   * responded.
+   * Asks the members about a batch of keys, with one request to each member for all its keys. `round` says whom to ask
+   * for a key, and when the responses about that key suffice. Waits until they suffice for every key, or all members
+   * have responded.
    */
   *#run<Item extends { readonly id: Uint8Array }, Answer>(
     items: readonly Item[],

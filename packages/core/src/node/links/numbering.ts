@@ -27,9 +27,10 @@ export interface NumberingOptions {
 }
 
 /**
- * The name prefix of the flags on disk that say that all records of a link's buckets are numbered. There is one flag
- * for each link rather than each bucket, because new writes get numbers only while this member knows a link of their
- * bucket.
+ * Records that a bucket had before it was linked get their feed numbers afterwards. A flag on disk, whose name has this
+ * prefix, says that this is finished for a link. There is one flag for each link rather than each bucket, because new
+ * writes get numbers only while this member knows a link of their bucket. A bucket that is linked again later may
+ * therefore have records without one.
  */
 const PREFIX = "numbered/";
 const PACE = { records: 256, bytes: 1024 * 1024 };
@@ -70,8 +71,8 @@ export class Numbering {
   }
 
   /**
-   * Loads the flags that say which links have all their records numbered. It also deletes the flags of links that were
-   * removed.
+   * Loads the flags on disk that say for which links all records of their buckets have a feed number. It also deletes
+   * the flags of links that were removed.
    */
   *#loadMarks(): Task {
     const { storage, linkFacts } = this.#options;
@@ -83,8 +84,8 @@ export class Numbering {
   }
 
   /**
-   * Numbers all records in the link's buckets, and then stores the flag that says so. Returns false if the disk has
-   * refused a write meanwhile, since a record may then have lost its number.
+   * Gives a feed number to every record in the link's buckets that lacks one, and then stores a flag on disk that says
+   * so. Returns false if the disk has refused a write meanwhile, since a record may then still be without its number.
    */
   *#number({ id, terms }: SiteLink): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
@@ -111,7 +112,10 @@ export class Numbering {
     while (yield* walk.next()) yield* all(found.splice(0).map((key) => wait<void>((done) => this.#keep(key, done))));
   }
 
-  /** Writes a record again without changing its state. That gives it the feed number that it lacks. */
+  /**
+   * Writes a record again without changing its state. Every write in a linked bucket gets a feed number, so this puts
+   * the key into the change feed.
+   */
   #keep(key: KeyId, done: () => void): void {
     const decide = (held: Held): Decided => {
       if (recordOf(held) === undefined) done();

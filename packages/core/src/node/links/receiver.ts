@@ -65,8 +65,8 @@ export class Receiver {
     const held: (() => void)[] = [];
     try {
       yield* channel.claim(receivingRoom, of.link, room, held);
-      // From here on, the requested states count as in flight. That keeps a tombstone from being reaped while an older
-      // state of its key may still arrive (I648).
+      // This site is about to ask the other site for these keys' states. From here on they count as in flight, which
+      // keeps a tombstone from being reaped while an older state of its key may still arrive (I648).
       const flight = this.#enterFlight(keys);
       held.push(flight.leave);
       channel.grantedBytes += room;
@@ -79,9 +79,9 @@ export class Receiver {
       channel.grantedBytes -= room;
       this.backlog.know(kept);
 
-      // Writes that were sent to the owners continue even if the connection ends. So storing runs outside the
-      // connection's scope. It takes over `held`, and so keeps the memory and counts as in flight until it is done
-      // (I50).
+      // Writes that were sent to the keys' owners continue even if the link's connection ends. So the task that stores
+      // the batch is not stopped with the connection. It takes over `held`, the functions that free the batch's memory
+      // and end its registration as in flight, and calls them only when it is done (I50).
       const storing = this.#store(batch, keys, bodies, held.splice(0));
       yield* waitFor("a majority of the owners to store a batch", (done) => void run(storing, done));
     } finally {

@@ -21,7 +21,10 @@ import type { Membership } from "../membership/membership.js";
 import { wallOf } from "./handshake.js";
 
 export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | keyof Narrowing | "via" | "lagMs"> {
-  /** Orders the reports on a link. It is higher than the serial of every report that its author knew. */
+  /**
+   * A number by which the members' reports on a link's status are ordered, so that the newest can be found. It is
+   * higher than the serial of every report that its author knew.
+   */
   readonly serial: number;
   /**
    * Identifies the link's settings at the time of the report. Once an operator has changed them, the report's `state`
@@ -77,8 +80,8 @@ export class LinkReports {
   }
 
   /**
-   * Gossips this member's part of the number of keys that are waiting for the link to connect. `keys` is undefined
-   * while the link has a connection.
+   * While a link has no connection, each member counts its part of the keys that wait to be sent, and the link's status
+   * shows the sum. This gossips this member's count. `keys` is undefined while the link has a connection.
    */
   publishUnsent({ id }: SiteLink, keys: number | undefined): void {
     const { environment, facts } = this.options;
@@ -205,7 +208,8 @@ function adviceFor(link: SiteLink, restored: Halt | undefined): string {
   const name = operands(link.terms.name);
   const { to, insecure } = link.terms;
   const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
-  // A restored calling site must be given the token again, because a backup does not contain the key that decrypts it.
+  // A calling site that was restored from a backup must be given the link's token again. The backup has the token only
+  // in encrypted form, without the key that decrypts it.
   const needsToken = restored !== undefined && isCalling(link);
   const command = needsToken ? `add --merge --to ${to} --link-token TOKEN${flags} ${name}` : `resync --merge ${name}`;
   const token = needsToken ? ". No backup has the token; if it is lost, repeat the invitation at the other site" : "";

@@ -68,9 +68,10 @@ export class SavedPositions {
       node.get(node.request(id, BY_NODE), command, done),
     );
     if (!got.ok) {
-      // If the key has a single owner and its record is damaged, it stays unreadable until the next write. So write an
-      // empty position, without a causal context. If the stored position is intact after all, the empty one only
-      // becomes its sibling and changes nothing.
+      // The link's position is stored as an ordinary key, which could not be read. If that key has a single owner and
+      // its record is damaged, it stays unreadable until the next write. So write an empty position, without a causal
+      // context. If the stored position is intact after all, the empty one only becomes its sibling, and does no harm:
+      // a read takes the furthest cursors of all siblings.
       if (placements.of(placements.keyOf(id).partition).all.length <= 1)
         yield* this.#write(id, { cursors: [], syncedAtMs: 0, savedAtMs: 0 }, new Uint8Array());
       return got;
@@ -94,7 +95,10 @@ export class SavedPositions {
     );
   }
 
-  /** Deletes the position in the background. If that fails, only a small key stays behind. */
+  /**
+   * Deletes the link's saved position in the background. If that fails, only a small, unused key stays behind in the
+   * system bucket.
+   */
   forget(link: SiteLink): void {
     for (const direction of ["received", "sent"] as const)
       this.scope.start(this.#update(link, () => undefined, direction));
@@ -123,8 +127,8 @@ export class SavedPositions {
   }
 
   /**
-   * The id of the key that stores the link's position. Each pairing has its own key, because a connection of an earlier
-   * pairing may still be writing.
+   * The id of the key in the system bucket that stores the link's position. Each pairing has its own key, because a
+   * connection of an earlier pairing may still be saving its position.
    */
   #idOf({ id, pairing }: SiteLink, direction: Direction): Uint8Array {
     const { primitives } = this.environment;

@@ -34,25 +34,30 @@ const SPACING_MS = 25;
 
 export class Sender {
   /**
-   * Keys whose last read lacked a state, or did not fit into its batch. On the next read, every owner sends its full
-   * state instead of only a digest.
+   * When a key is read for sending, normally one owner returns its state, and the others only its digest. These are the
+   * keys for which that has failed, because a needed state was left out or did not fit into the batch. On their next
+   * read, every owner returns its full state.
    */
   readonly #unsettled = new WeakSet<WaitingKey>();
   #count = 0;
-  /** `#open` is the number of batches in progress, and `#bytes` is their total size. */
+  /**
+   * `#open` is the number of batches of keys that were offered to the other site and are not finished yet. `#bytes` is
+   * their total size.
+   */
   #open = 0;
   #bytes = 0;
   #isSpacing = false;
   /**
-   * `#sentBytes` is the size of the states that were sent but not yet confirmed. `#queued` is the number of batches
-   * that are waiting for that to drop below the window.
+   * `#sentBytes` is the size of the states that were sent, but that the other site has not confirmed yet. `#queued` is
+   * the number of batches that may not be sent until that size drops below the window.
    */
   #sentBytes = 0;
   #queued = 0;
   readonly #confirmed = new Signal();
   /**
-   * A budget of bytes for keys that an offer only asks about, beyond those whose states fit into the batch. It grows
-   * while the other site already has most of the offered keys, as in a resync, and is 0 otherwise.
+   * Besides the keys whose states fit into a batch, an offer may list further keys, only to ask whether the other site
+   * lacks them. This is how many bytes may be spent on those. It grows while the other site already has most of the
+   * offered keys, as when all keys are offered again, and is 0 otherwise.
    */
   #askedBytes = 0;
   #hasLargeBatch = false;
@@ -76,9 +81,9 @@ export class Sender {
   }
 
   /**
-   * Offers batches of keys from the backlog. Offers run one window ahead of the states, so that the connection stays
-   * busy while their responses travel back. A state larger than the window is started only when the other keys no
-   * longer fill a batch.
+   * Offers batches of keys from the backlog, until the unfinished batches take twice the window. So the next states are
+   * already requested while a window of states is on its way, and the connection stays busy. A state larger than the
+   * window is offered only when the other keys no longer fill a batch.
    */
   offer(): void {
     const { scope } = this.agreement.channel;
@@ -139,8 +144,8 @@ export class Sender {
 
   /**
    * Sends one batch: offers its keys, reads and sends the states that the other site wants, and waits until they are
-   * stored. `bytes` is how much of the window the batch takes. It is 0 for a `large` state, which uses the window piece
-   * by piece.
+   * stored. `bytes` is how much of the window the batch takes. `large` is set if the batch is a single state larger
+   * than the window. `bytes` is then 0, because that state is sent in pieces, which each take their part of the window.
    */
   *#send(offered: readonly WaitingKey[], bytes: number, large?: WaitingKey): Task {
     const { channel, of } = this.agreement;
@@ -150,8 +155,8 @@ export class Sender {
     this.#open++;
     this.#bytes += bytes;
     try {
-      // Reserve the memory for a large state before offering it. The wait may be long, and after an offer the other
-      // site would hold its own memory for all that time.
+      // Reserve this site's memory for a large state before offering it. The wait for that memory may be long. The
+      // other site reserves memory of its own as soon as it gets the offer, and would hold it unused for all that time.
       if (large) yield* channel.claim(this.options.sendingRoom, of.link, roomFor([offerOf(large)]), held);
       const responded = pace.begin(this.#nowMs);
       const offerBytes = offered.reduce((sum, key) => sum + offerBytesOf(key), 0);
@@ -164,8 +169,9 @@ export class Sender {
       if (keys.length === 0) return;
       for (const key of keys) key.isWanted = true;
 
-      // Read the states only after the other site has asked for them. From then on it counts them as in flight, so it
-      // reaps no tombstone that one of them could undo (I648).
+      // Read the states only after the other site has asked for them. From then on, that site counts them as in flight.
+      // So it does not reap a tombstone while an older state of the same key, which would bring the deleted value back,
+      // is on its way (I648).
       const room = roomFor(keys.map(offerOf));
       if (!large) yield* channel.claim(this.options.sendingRoom, of.link, room, held);
       held.push(channel.expect("sending a batch", this.#bytes + room));
@@ -186,7 +192,8 @@ export class Sender {
       if (large) this.cuts.arrived(sentBytes);
       for (const [at, key] of keys.entries()) this.#settle(key, digests[at], stored.problems[at] as string);
     } finally {
-      // If the connection has ended, leave the count as it is: `end` uses it to tell whether batches were in progress.
+      // If the connection has ended, do not lower the count of unfinished batches: the method `end` uses it to tell
+      // whether the connection broke while it was busy.
       if (!channel.scope.isStopped) this.#open--;
       this.#bytes -= bytes;
       for (const release of held) release();
@@ -206,8 +213,9 @@ export class Sender {
       const asked = keys.map((key) => this.#toRead(key));
       const reads = yield* majorities.read(of, asked, room);
       if (!link.terms.readOnly) return reads;
-      // On a read-only link, first store the states on a majority. Those writes continue even if the connection ends,
-      // so they are registered as in flight separately.
+      // Over a read-only link, nothing that this site loses can come back. So first store the states on a majority of
+      // their owners here. Those writes continue even if the connection ends. They therefore need their own
+      // registration as in flight, which delays the reaping of tombstones.
       const storing = epochs.enter();
       return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
         run(majorities.settle(of, asked, reads), (settled) => {
@@ -226,9 +234,9 @@ export class Sender {
   }
 
   /**
-   * Builds the `states` message of a batch, and returns it with the digests sent for each key. A key goes back to the
-   * backlog instead if the offer only asked about it, if it could not be read, or if it has outgrown the memory that
-   * the other site reserves for the batch.
+   * Builds the message with the states that the other site wants from a batch, and returns it with the digests sent for
+   * each key. A key goes back to the backlog instead in three cases: its offer only asked whether the other site lacks
+   * it, it could not be read, or its state has outgrown the memory that the other site has reserved for the batch.
    */
   #statesOf(
     batch: number,
@@ -267,8 +275,8 @@ export class Sender {
   }
 
   /**
-   * Sends a large `states` message in pieces. Other batches go first, and at most one window of data is in the
-   * connection's buffers. So a large state does not delay other keys (I1062).
+   * Sends a message with a state larger than the window in pieces. Waiting batches of other keys go before each piece,
+   * and at most one window of data is in the connection's buffers. So a large state does not delay other keys (I1062).
    */
   *#sendInPieces(message: LinkMessage<"states">): Task<undefined> {
     const { channel } = this.agreement;
@@ -289,8 +297,8 @@ export class Sender {
   }
 
   /**
-   * Sends a message that takes `bytes` of the window. Call the returned function when the other site has confirmed the
-   * message.
+   * Sends a message to the other site, and counts `bytes` against the window. Call the returned function when that site
+   * has confirmed the message, to free those bytes.
    */
   #transmit(message: LinkMessage, bytes: number): () => void {
     const confirm = this.pace.begin(this.#nowMs);
@@ -304,8 +312,8 @@ export class Sender {
   }
 
   /**
-   * Handles the other site's result for one sent key. `problem` says why that site has not stored the key, in which
-   * case it is retried. An empty text means success.
+   * Handles the other site's response about one key whose state was sent. If `problem` is empty, that site has stored
+   * the state, and the key leaves the backlog. Otherwise `problem` says why it has not, and the key is retried.
    */
   #settle(key: WaitingKey, digests: Sent, problem: string): void {
     if (digests === undefined) return;

@@ -51,9 +51,9 @@ export function isBinding(name: string): boolean {
 }
 
 /**
- * Returns the failure for a change of the settings `altered` that the bucket's links forbid, or undefined. At a calling
- * site, a link restricts most settings only once it has reached the other site. Until then, an application that is
- * offline can configure the bucket itself.
+ * Refuses a change of a bucket's settings that its links forbid, or returns undefined. `altered` names the settings
+ * that would change. At a calling site, a link fixes most settings only once it has reached the inviting site and
+ * adopted its settings. Until then, an application that is offline can configure the bucket itself.
  */
 export function changeRefusal(
   bucket: string,

@@ -42,8 +42,8 @@ interface Source {
 
 const RETRY_MS = 250;
 /**
- * The pause before a member is asked again, once its feeds have been read to the end. Each page costs that member an
- * fsync.
+ * Once a member's change feeds have been read to the end, this is the pause before it is asked for further changes.
+ * Each response with changes costs that member an fsync, so they should not come one write at a time.
  */
 const PAUSE_MS = 25;
 const OVERTAKEN: Halt = { state: "offline", reason: "another connection has gone further" };
@@ -54,8 +54,8 @@ export class SiteFeeds {
   readonly #beganMs: number;
   #gaveUpAtMs = 0;
   /**
-   * Whether both sites are ready to replicate. Until then, the members only validate the other site's saved position,
-   * and return no entries.
+   * Whether both sites have said that they are ready to replicate. Until then, this site's members are only asked
+   * whether the other site's saved position fits their change feeds, and return no entries.
    */
   isFlowing = false;
   onAnswer: () => void = () => {};
@@ -70,8 +70,8 @@ export class SiteFeeds {
   }
 
   /**
-   * Whether the other site's saved position is validated: every member has responded or failed, and a majority have
-   * found that position in their feeds.
+   * Whether the position from which the other site wants to resume has been checked against this site's change feeds:
+   * every member has responded or failed, and a majority have confirmed that it fits their feeds.
    */
   get isChecked(): boolean {
     const all = [...this.#sources.values()];
@@ -92,9 +92,10 @@ export class SiteFeeds {
    * All writes that were acknowledged before this time have been replicated to the other site. It is on the monotonic
    * clock, or 0 if unknown.
    *
-   * Each acknowledged write is in the feeds of W members, so members that are down can be ignored as long as there are
-   * fewer than W of them. A key's copy can also move to a member whose feed was read earlier. So the time counts only
-   * if all feeds were read after the last time that a member gave up a copy (I651).
+   * Each acknowledged write is in the change feeds of W members, so members that are down can be ignored as long as
+   * there are fewer than W of them. But rebalancing can move a key from a member whose feed is read later to one whose
+   * feed was read earlier, so that neither read lists it. So the time counts only if all feeds were read after the last
+   * time that a member deleted a copy which had moved (I651).
    */
   get completeMs(): number {
     const all = [...this.#sources.values()];
@@ -105,8 +106,8 @@ export class SiteFeeds {
   }
 
   /**
-   * Whether keys were replicated that the other site's saved position does not include yet. False if the cursors have
-   * only moved past keys that the link filters out.
+   * Whether keys were replicated to the other site since it last saved its position. It is false if the cursors have
+   * only moved past keys that the link does not replicate, such as those outside its prefix.
    */
   get hasUnsavedKeys(): boolean {
     return this.unsaved().cursors.some(
@@ -115,8 +116,8 @@ export class SiteFeeds {
   }
 
   /**
-   * What the next checkpoint must tell the other site: the cursors that have moved, and the instances that are no
-   * longer members.
+   * What the other site must be told to bring its saved position up to date: the cursors that have moved since it last
+   * saved them, and the instances that are no longer members here, whose cursors it can drop.
    */
   unsaved(): { cursors: Cursor[]; gone: number[] } {
     const { memberTable } = this.options.membership;
@@ -140,8 +141,9 @@ export class SiteFeeds {
   }
 
   /**
-   * Returns the cursor with only those spans that the other site has not saved. Returns undefined if the other site has
-   * saved all of this progress.
+   * Returns the part of a change feed's progress, `cursor`, that the other site has not saved yet, or undefined if it
+   * has saved all of it. Of the cursor's `spans` (later ranges of the feed that are already replicated), the result has
+   * only the new ones.
    */
   #newsOf(cursor: Cursor): Cursor | undefined {
     const saved = this.#savedOf(cursor);
@@ -209,16 +211,17 @@ export class SiteFeeds {
       channel.scope.noteFailure(source.problem);
       yield* sleep(environment.clock, RETRY_MS, `the next attempt to read the feed of ${source.name}`);
     } else {
-      // On an old connection, `behind` need not mean that the other site was rolled back. A second connection may have
-      // gone further, and the feed may have released tombstones up to its position. So only reconnect: the new
-      // connection reads the current position, and can tell the difference (I649).
+      // `behind` means that the other site's cursor is before tombstones that may have been reaped here, which normally
+      // shows that it has lost data. But on an old connection, the cursor may merely be outdated: a second connection
+      // may have replicated further, and allowed that reaping. So only reconnect. The new connection gets the other
+      // site's current position, and can tell the two cases apart (I649).
       if (reply.verdict === "behind" && environment.clock.monotonicMs() - this.#beganMs > keepDeletesMs / 2)
         yield* channel.quit(OVERTAKEN);
       if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
       source.problem = undefined;
       source.isChecked = true;
-      // If the sender has rewound a feed during the request, this page no longer continues where the feed now is, and
-      // is discarded.
+      // While this request was running, the reading of a change feed may have been set back to an earlier cursor
+      // (`FeedReading.rewind`). The response then no longer continues from where that feed is, and is discarded.
       if (source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after)) this.#take(source, reply, askedMs);
       const pauseMs = reply.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS;
       yield* sleep(environment.clock, pauseMs, `changes on ${source.name}`);
@@ -227,8 +230,9 @@ export class SiteFeeds {
   }
 
   /**
-   * Adds a member's pages of changes to the backlog. The cursor also moves past the keys that the link's prefix or
-   * direction filters out, but its `count` includes only the others (I1071).
+   * Adds the keys that a member has read from its change feeds to the backlog. Keys that the link does not replicate,
+   * because of its prefix or because it is read-only, are left out. The feed's cursor moves past them too, but its
+   * `count` of entries does not include them (I1071).
    */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
     const { environment, linked } = this.options;
@@ -243,9 +247,10 @@ export class SiteFeeds {
       const { read } = feed;
       const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;
       this.backlog.add(feed, entries, cursor, hasMore ? 0 : askedMs + waitedMs);
-      // Estimate the entries left, for the status. During the first full copy, these are the bucket's keys that are not
-      // read yet. Later, they are at most the changes since the cursor. A link that filters keys has no estimate,
-      // because both numbers would include the filtered keys.
+      // Estimate how many entries of the change feed are still unread, for the link's status. While a bucket is copied
+      // for the first time, these are its keys that have not been read yet. Later, they are at most the writes since
+      // the cursor. A link that replicates only some keys has no estimate, because both numbers would include the other
+      // keys.
       if (hasMore && link.terms.prefix === "" && !isReadOnlyCaller(link))
         source.entriesLeft +=
           keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, Number(end - cursor.reached)));

@@ -32,20 +32,21 @@ const LOOK_MS = 500;
 /** The pause after each full page of a change feed, so that counting a long feed takes little of the member's time. */
 const PAUSE_MS = 20;
 /**
- * The minimum pause between two counts for a link: `factor` times as long as the last count took, plus `linkMs` for
- * each link of this site.
+ * While a link has no connection, this member repeatedly counts its keys that wait to be sent. The pause between two
+ * counts is at least `factor` times as long as the last count took, plus `linkMs` for each link of this site.
  */
 const REST = { factor: 10, linkMs: 50 };
 /**
- * Even if nothing seems to have changed, a count is repeated, at intervals that double from `first` to `last`. A short
- * connection may have gone unnoticed, or its position may have been saved late.
+ * A member counts a disconnected link's unsent keys again even if nothing seems to have changed, at intervals that
+ * double from `first` to `last`. The link may have been connected briefly without this member noticing, or that
+ * connection's progress may have been saved only after the last count.
  */
 const REPEAT_MS = { first: 1_000, last: 600_000 };
 
 interface Counted {
   /**
-   * A summary of the count's inputs: the end of the change feed, the last contact with the other site, and the members
-   * that are up. When it changes, the keys are counted again.
+   * A summary of what the last count of a link's unsent keys depended on: the end of this member's change feed, the
+   * last contact with the other site, and the members that are up. When it changes, the keys are counted again.
    */
   readonly basis: string;
   readonly restUntilMs: number;
@@ -91,8 +92,9 @@ export class UnsentKeys {
   }
 
   /**
-   * Counts this member's part of the link's unsent keys. A key counts as 1/n at each of its n owners that are up, so
-   * that the counts of all members add up to the total. Returns undefined if counting is not possible now.
+   * Counts this member's part of the keys that the link has not sent to the other site yet. If n owners of a key are
+   * up, each counts the key as 1/n, so that the counts of all members add up to the total. Returns undefined if
+   * counting is not possible now.
    */
   *#count(link: SiteLink): Task<number | undefined> {
     const { environment, feedService, linked, placements, positions, reports } = this.options;

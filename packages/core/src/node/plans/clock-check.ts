@@ -24,8 +24,8 @@ export function wrongClockRefusal(offMs: number): Outcome<never> {
  * which time is right. `copies` is the write's W. Returns undefined if the write may go on.
  */
 export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<never> | undefined {
-  // This node has not heard any other member's clock yet. A write with W above 1 needs another member anyway, so it
-  // loses nothing by waiting until that member's clock can be compared.
+  // This node has not heard any other member's clock since its start, so it cannot check its own. Refuse a write with W
+  // above 1 for now. Such a write needs another member anyway, and once one is reachable, the clocks can be compared.
   if (doubt.isAlone && copies > 1) {
     const detail =
       "this write depends on the time, and this node has heard no other member's clock since its start; try again, or ask another node";
@@ -36,7 +36,7 @@ export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<ne
 
 /**
  * When a register's value with this TTL expires, in milliseconds since the epoch. If the members' clocks differ a
- * little, the TTL counts from the latest, so that no value expires early.
+ * little, the TTL counts from the clock that is furthest ahead, so that no value expires early.
  */
 export function agreedExpiry(
   nowMs: number,
@@ -50,8 +50,8 @@ export function agreedExpiry(
 }
 
 /**
- * Refuses a read if the members' clocks are far apart, and one of the key's values has expired by one clock but not by
- * another.
+ * Refuses a read if the members' clocks are far apart, and one of the key's values has expired by one member's clock
+ * but not by another's. This node then cannot tell whether to return that value.
  */
 export function timedReadRefusal(states: States, doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
   const isUnclear =

@@ -12,9 +12,9 @@ import type { WriteCheckParts } from "./collaborators.js";
 import { unconfirmed } from "./unconfirmed-refusals.js";
 
 /**
- * Refuses a request whose key id is of another kind (consistent, ordered, or neither) than its bucket. The node's own
- * requests are not checked. A forwarded request was checked by its sender, and is refused only if this node knows that
- * the bucket has become consistent or ordered.
+ * A key's id encodes the kind of its bucket: strongly consistent, ordered, or neither. This refuses a request whose key
+ * id has another kind than the bucket's settings say. The node's own requests are not checked. A forwarded request was
+ * checked by its sender, and is refused only if this node knows that the bucket has become consistent or ordered.
  */
 export function kindRefusal(
   buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">,
@@ -28,13 +28,15 @@ export function kindRefusal(
   if (isItem(id) && !ordered && via !== "member" && via !== "dynamodb") {
     return unconfirmed(fail(via === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
   }
-  // In these cases a node has built the key's id, not the client, and that node had not heard of the bucket's creation
-  // or deletion yet. So a retry will succeed. That includes a client's key in an ordered bucket, to which the node adds
-  // the empty sort key.
+  // The key's id encodes another kind of bucket (consistent, ordered or neither) than the bucket has. In these cases
+  // that is not the client's mistake: a node has built the id, before it had heard of the bucket's creation or
+  // deletion. So a retry will succeed. The last case is a client's key in an ordered bucket, where it is the node that
+  // adds the empty sort key to the id.
   if (via === "http" || via === "dynamodb" || via === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
-  // The code is `bad-parameter` and not `kind-fixed`, because clients of release 0.1 get this refusal too, and do not
-  // know that code.
+  // The client has addressed a strongly consistent bucket as an eventually consistent one. The error code is
+  // `bad-parameter` and not the more exact `kind-fixed`, because clients of release 0.1 get this refusal too, and do
+  // not know that code.
   if (isConsistent)
     return fail(
       "bad-parameter",
@@ -50,8 +52,10 @@ export function kindRefusal(
 }
 
 /**
- * Returns the refusal of a write that its bucket does not allow. Every write of a client passes here: a put, a delete,
- * a patch, a document's write, and a function on a key's versions.
+ * Returns the refusal of a write that its bucket does not allow, or undefined. A write is refused if it bypasses the
+ * DynamoDB API for a table's item, if the bucket's link would not replicate it, or if it is meant for another kind of
+ * bucket. Every write of a client passes here: a put, a delete, a patch, a document's write, and a function on a key's
+ * versions.
  */
 export function writeRefusal(node: WriteCheckParts, request: Request): Outcome<never> | undefined {
   const bucket = node.buckets.nameOf(request.key.id);
@@ -60,7 +64,8 @@ export function writeRefusal(node: WriteCheckParts, request: Request): Outcome<n
 
 /**
  * Refuses a write that the bucket's link to another cluster would not replicate, because the link is read-only or the
- * key is outside its prefix. The two clusters would differ, although the link reports them as in sync (I1073).
+ * key is outside the link's prefix. If the write were accepted, the two clusters would differ while the link reports
+ * them as in sync (I1073).
  */
 function linkRefusal(
   { linkFacts, primitives }: WriteCheckParts,

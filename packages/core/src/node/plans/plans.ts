@@ -29,8 +29,9 @@ export interface VersionPlan
    */
   readonly changes: Uint8Array | "compare" | undefined;
   /**
-   * Whether the write's context comes from an earlier read or response. If not, the numbers in its value are set
-   * absolutely, and are not merged as increments (I628).
+   * Whether the write's causal context comes from an earlier read or response. If not, the writer has seen no earlier
+   * value. Under the merge rule `sum`, the numbers in its value then count as set to that amount, and are not added to
+   * concurrent increments (I628).
    */
   readonly followsRead: boolean;
   readonly replacesOwn: boolean;
@@ -47,8 +48,8 @@ export interface PutPlan extends VersionPlan, Quorum {
   readonly ifAbsent: boolean;
   readonly isBlindDelete: boolean;
   /**
-   * Whether the coordinator must read from a quorum before it writes. Otherwise its own copy is enough to create the
-   * new version.
+   * Whether the coordinator must read the key from a quorum before it writes. Otherwise its own copy of the key is
+   * enough to create the new version.
    */
   readonly readsFirst: boolean;
   /**
@@ -57,8 +58,9 @@ export interface PutPlan extends VersionPlan, Quorum {
    */
   readonly replacesFound: boolean;
   /**
-   * Whether the value is above the size limit. It is then accepted only if it could be the merge of the key's siblings,
-   * because these together are as large (I922).
+   * Whether the value is above the size limit. A client that merges siblings can get such a value, so it is not refused
+   * at once. The coordinator reads the key's siblings, and accepts the value only if their total size shows that it
+   * could be their merge (I922).
    */
   readonly isOversize: boolean;
 }
@@ -78,20 +80,22 @@ export interface DocumentPlan extends Quorum, Pick<DocumentWrite, "r" | "read"> 
   /** The client's causal context, still encoded and signed. */
   readonly context: Uint8Array;
   /**
-   * Set if this write edits the result of the same client's earlier write, whose response and context the client does
-   * not have yet: the operation id of that earlier write.
+   * A client may send a write that builds on its own earlier write before it has the response to that one, and so
+   * without the context that covers it. This is then the operation id of that earlier write.
    */
   readonly follows: Uint8Array | undefined;
   /** Set if the edit is a patch. */
   readonly patch: SentPatch | undefined;
   /**
-   * Set for an update over HTTP. Its caller cannot say whether an earlier attempt may have taken effect, so the owner
-   * finds that out itself.
+   * Set for an update of a document over HTTP. An HTTP caller cannot tell the node whether an earlier attempt of the
+   * same update may have taken effect. So the owner that runs the update finds that out itself, by asking the other
+   * owners.
    */
   readonly judgesAttempt: boolean;
   /**
-   * `hasLost`, `isImmediate` and `isRemembered` are copied from the command, and are explained at
-   * {@link DocumentWrite}.
+   * `hasLost`: the update runs again after a concurrent write came between its read and its write. `isImmediate`: its
+   * client awaited nothing between that read and this write. `isRemembered`: its client skipped the read.
+   * {@link DocumentWrite} explains what follows from each.
    */
   readonly hasLost: boolean;
   readonly isImmediate: boolean;

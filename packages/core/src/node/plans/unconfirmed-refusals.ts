@@ -6,8 +6,8 @@
 import type { Failure, Outcome } from "../../base/failure.js";
 
 /**
- * The failures that {@link unconfirmed} has marked. A field of the failure would not do, because failures are sent to
- * clients as they are.
+ * The failures that may only be due to this member's outdated metadata, as marked by {@link unconfirmed}. The mark is
+ * kept in this set and not in a field of the failure, because failures are sent to clients as they are.
  */
 const unconfirmedFailures = new WeakSet<Failure>();
 

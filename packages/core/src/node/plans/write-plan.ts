@@ -140,8 +140,10 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       operation: operation && { id: operation.id, check: operation.check },
     },
     patch: patch?.value,
-    // An update over HTTP whose earlier attempt has an unknown outcome is a retry. Its sender does not set `maybeRetry`
-    // in the command, because an owner of release 0.5 would then skip the update's check for missed versions.
+    // If an HTTP caller has not said whether this is its update's first attempt (`unknown`), the update must be treated
+    // as a possible retry. `maybeRetry` is set here, and not by the node that received the HTTP request and forwarded
+    // the command. An owner of release 0.5 that saw the flag would skip checking whether the update has missed a newer
+    // version.
     operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
     judgesAttempt: http?.attempt !== undefined,
     context: following?.token ?? context,
@@ -213,9 +215,9 @@ export function ttlOf(
 }
 
 /**
- * Whether a new version gets a change record. With the bucket setting `changes: "off"`, only a write without a context
- * may have one: it is a key's first update, and the record shows that its numbers are increments, not values that a put
- * has set.
+ * Whether a new version gets a change record. None does in a last-write-wins bucket. The bucket setting `changes:
+ * "off"` turns change records off too, except for a write without a context. That may be a key's first update, whose
+ * record tells the merge that its numbers are increments, and not values that a put has set.
  */
 export function keepsRecord({ conflicts, changes }: BucketConfig, hasContext: boolean): boolean {
   return conflicts !== "lww" && (changes !== "off" || !hasContext);
@@ -234,7 +236,9 @@ function sizeRefusal(command: PutCommand, valueBytesMax: number): Outcome<never>
   const initialBytes = document?.initial?.length ?? 0;
   if (initialBytes > valueBytesMax)
     return fail("too-large", `the initial value is ${initialBytes} bytes, and the limit is ${valueBytesMax}`);
-  // `start` contains the document's value twice, and each may be a merge of siblings that is larger than the limit.
+  // `start` holds the document from which the client's edit started in two forms: as stored, and as the client's schema
+  // showed it. Each may be a merge of siblings that exceeds the size limit for a value, so four times that limit is
+  // allowed.
   if ((document?.start?.length ?? 0) > 4 * valueBytesMax) return tooLarge(document?.start as Uint8Array, valueBytesMax);
   const most = (value?.length ?? 0) + limits.changesBytesBeyondValue;
   if (changes === undefined || changes.length <= most) return undefined;

@@ -20,15 +20,16 @@ const NO_CONTEXT = new Uint8Array();
 const ignore = (): void => {};
 
 /**
- * How many writes of an import's batch run at once. Each keeps its objects alive until its fsync, and with thousands of
- * them the garbage collector would spend its time copying these. The limit does not apply if the client asks for each
- * write's context (`withReceipts`), because a caller then waits for each write.
+ * How many writes of a batch run at once, if the batch comes from an import. Each write keeps its objects alive until
+ * its fsync, and with thousands of writes the garbage collector would spend its time copying those objects. The limit
+ * does not apply to a batch whose client asks for each write's context (`withReceipts`). That is no import, and a
+ * caller is waiting for each of its writes.
  */
 const IMPORTED_AT_ONCE = 128;
 
 /**
- * Runs a batch, and responds when all its writes have ended. They get half of `leftMs`: the client needs the other half
- * to send those that were not `stored` again, as single puts.
+ * Runs a batch of puts, and responds when all of them have ended. They get half of the client's remaining time,
+ * `leftMs`. The client needs the other half to repeat those that did not succeed, each as a single put.
  */
 export function putBatch(
   node: BatchParts,
@@ -47,7 +48,8 @@ export function putBatch(
   let next = 0;
   let open = 0;
   /**
-   * True while `goOn` starts writes. A write may end synchronously, and must then not call `goOn` again from inside it.
+   * True while the function `goOn` is starting the batch's next writes. A write that ends calls `goOn` to start more.
+   * If it ends synchronously, this flag keeps it from doing so recursively.
    */
   let isBeginning = false;
 
@@ -55,8 +57,9 @@ export function putBatch(
     const command = commandOf(primitives, batch, entries[at] as PutEntry, idAt(at));
     if (commandProblem(primitives, command) !== undefined) return;
     const key = placements.keyOf(command.id);
-    // An entry has no context, so it may only create a key. If the key may exist, or this node does not own it, the
-    // result stays `alone`: the client then sends a single put, with the context that it knows.
+    // A put in a batch has no causal context, so it may only create a key. If the key may exist, or this node does not
+    // own it, nothing is written, and the entry keeps the result `alone`. That tells the client to send it as a single
+    // put, with the context that it knows.
     if (!placements.isOwner(key.partition) || replica.glance(key) !== "absent") return;
     const request = new Request(
       key,
@@ -90,8 +93,8 @@ export function putBatch(
 }
 
 /**
- * Builds the command that the client would send if it put this entry on its own. A retry as a single put is therefore
- * recognized as the same write.
+ * Builds the put command for one entry of a batch. It equals the command that the client would send for this key and
+ * value alone, so that a retry as a single put is recognized as the same write.
  */
 function commandOf(
   primitives: Primitives,
@@ -110,8 +113,8 @@ function commandOf(
     context: NO_CONTEXT,
     replacesOwn: false,
     w: undefined,
-    // A batch's response has no field to report that a fallback has counted. If the owners do not suffice, the client
-    // repeats the write as a single put, which may be sloppy.
+    // A batch's writes use strict quorums, because its response cannot tell the client that a fallback has counted
+    // toward W. If too few owners confirm a write, the client repeats it as a single put, which may be sloppy.
     sloppy: false,
     ifAbsent: false,
     operation: operationTagOf(primitives, operationId, content, 1),
@@ -122,8 +125,8 @@ function commandOf(
 }
 
 /**
- * Encodes the ids of all keys, `bucket/key`, into one array of bytes. Returns a function that gives the id of the entry
- * at an index.
+ * Encodes the ids (`bucket/key`) of all keys in a batch of puts into one array of bytes. Returns a function that gives
+ * the id of the batch's entry at an index.
  */
 function idsOf({ text }: Primitives, { bucket, entries }: ClientPuts): (at: number) => Uint8Array {
   const writer = new Writer(text, 32 * entries.length);

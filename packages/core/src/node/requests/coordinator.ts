@@ -163,8 +163,9 @@ export class Coordinator {
   }
 
   /**
-   * Whether a put with If-None-Match may be meant for a strongly consistent bucket whose creation this node has missed.
-   * The node must then catch up first, or two such puts could both succeed (I1146).
+   * Whether a put that requires its key to be absent (If-None-Match) may be meant for a strongly consistent bucket
+   * whose creation this node has missed. The node must then first fetch the current bucket settings from a majority.
+   * Otherwise it would treat the bucket as eventually consistent, where two such puts can both succeed (I1146).
    */
   #mayBeConsistent({ via }: Request, { id, ifAbsent }: PutCommand): boolean {
     const { knownBuckets, buckets } = this.node;

@@ -21,7 +21,10 @@ const LATE_MS = 50;
  * The limit falls only after this many late timers in a row. A single late timer may just be a pause of the process.
  */
 const LATE_CHECKS = 3;
-/** By how many requests the limit rises at a check, if requests have exceeded it although the timers were on time. */
+/**
+ * The limit on concurrent requests is adjusted periodically. It rises by this many requests if it was too low for the
+ * demand since the last adjustment, while the node's timers fired on time and so showed no overload.
+ */
 const RISE = 16;
 const FALL = 0.7;
 
@@ -35,7 +38,7 @@ interface Waiting {
 export class InFlight {
   #count = 0;
   #limit: number;
-  /** Whether there was a request above the limit since the last check. */
+  /** Whether a request has exceeded the limit on concurrent requests since that limit was last adjusted. */
   #isShort = false;
   /** The queue of reads and writes above the limit, in the order of their arrival. */
   readonly #waiting = new Set<Waiting>();
@@ -104,7 +107,8 @@ export class InFlight {
 
   /** Starts waiting requests, the oldest first, until the limit is reached again. */
   #admit(): void {
-    // A request that ends synchronously would call this method again, and a long queue would overflow the stack.
+    // Guard against recursion. A request that ends synchronously calls this method again to start the next one, so a
+    // long queue of such requests would overflow the stack.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

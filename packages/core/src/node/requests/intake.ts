@@ -42,8 +42,9 @@ export interface IntakeOptions {
 }
 
 /**
- * The memory that is set aside for each running read of many values, whose real size is not known yet. It assumes that
- * the first reads of a page return values of the largest size.
+ * The memory that is set aside for each running request that reads many values, such as a range query, because their
+ * real size is not known in advance. The amount allows for the first keys that such a request reads all having values
+ * of the largest size.
  */
 const VALUES_READ_BYTES = 24 * 1024 * 1024;
 const TOO_MANY_BYTES = fail(
@@ -321,9 +322,10 @@ export class Intake {
   }
 
   /**
-   * Delays a request after this node's start or a pause. The node then does not know whether its clock is right, which
-   * settings have changed meanwhile, or whether its data directory is an old copy. So the request waits until other
-   * members have told it, but for at most half of its remaining time.
+   * Delays a request that arrives just after this node's start, or after its process was paused. The node then does not
+   * know whether its clock is right, which settings have changed meanwhile, or whether its data directory is an old
+   * copy. So the request waits until the node has learned these things from other members, but for at most half of the
+   * request's remaining time.
    */
   #whenTimeIsKnown(deadlineAtMs: number, begin: () => void): void {
     const { clock, catchUp, boot } = this.#options;

@@ -21,12 +21,17 @@ export interface LateFramesOptions {
 }
 
 /**
- * What a client has echoed from the last `send-again` on its connection. Its later frames were sent after that
- * response.
+ * A node responds `send-again` to a request that may have been delayed for too long. A client that is still waiting
+ * echoes the fields of that response, and repeats its request. This is the last such echo on a connection. It proves
+ * that the client's later frames were sent after that response.
  */
 interface Confirmed {
   deletionsHeard: number;
-  /** This node's monotonic time at the `send-again`. It serves for one change of a bucket, and is cleared then. */
+  /**
+   * When this node, by its monotonic clock, last asked the client to repeat a request (`send-again`). The timeout of
+   * the client's next change or deletion of a bucket counts from this time. It is cleared then, so that each such
+   * request needs a new `send-again`.
+   */
   atMs: number | undefined;
 }
 
@@ -51,15 +56,19 @@ const CHANGING: ReadonlySet<Message["kind"]> = new Set([
 const ASK_ANOTHER = fail("stopping", WAITED_THROUGH_PAUSE.failure.detail);
 
 export class LateFrames {
-  /** What each connection's client has confirmed. A connection's `Hangup` object serves as its identity. */
+  /**
+   * For each client connection, the client's last echo of a `send-again` response, which proves that its later frames
+   * were sent after that response. A connection's `Hangup` object serves as its identity.
+   */
   readonly #confirmed = new WeakMap<Hangup, Confirmed>();
 
   constructor(private readonly options: LateFramesOptions) {}
 
   /**
-   * Returns the response to a frame that must not run now, or undefined (I1141, I1142). Any change is refused just
-   * after a pause of this process, and a change of a bucket must first be confirmed by its client. The response reveals
-   * nothing about a bucket, so it is given before permissions are checked.
+   * Returns the response to a request that may be too old to run, or undefined if it may run (I1141, I1142). Just after
+   * this process was paused, every request that changes something is refused, because its sender may have given up on
+   * it long ago. A request to change or delete a bucket first gets `send-again`, and runs only if its client repeats
+   * it. Neither response reveals anything about a bucket, so they are given before permissions are checked.
    */
   answerAtArrival({ kind }: Message, link: Link): Message | undefined {
     if (!CHANGING.has(kind)) return undefined;
@@ -74,9 +83,12 @@ export class LateFrames {
   }
 
   /**
-   * Responds `send-again` to a write that its client may have sent before its bucket was deleted (I1144). A watch gets
-   * that response too, so that an editor's connection is already confirmed when its page closes: the page could not
-   * repeat its last save (I1490).
+   * Responds `send-again` to a write that its client may have sent before its bucket was deleted, so that it runs only
+   * if the client is still waiting and repeats it (I1144). Once a client has done that, the later requests on its
+   * connection are known to be newer than the deletion.
+   *
+   * A watch gets that response too, so that a browser page which edits a document has passed this step early. The
+   * page's last save is sent as it closes, and could not be repeated (I1490).
    */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
@@ -100,8 +112,9 @@ export class LateFrames {
   }
 
   /**
-   * Describes the caller that waits for a change of a bucket. Its timeout counts from the `send-again` that it has
-   * echoed, not from the frame's arrival, because the frame may have been delayed.
+   * Describes the client that waits for its change of a bucket's settings, with the deadline after which the change
+   * must not be made. The request's frame may have been delayed, so its timeout does not count from its arrival. It
+   * counts from this node's `send-again`, the response that made the client repeat the request.
    */
   requesterOf({ hangup }: Link, timeoutMs: number): Requester {
     const arrivedAtMs = this.options.clock.monotonicMs();
@@ -117,8 +130,9 @@ export class LateFrames {
 }
 
 /**
- * Whether the connection is from a client that understands `send-again`. In a client's greeting, the field `process`
- * has its protocol version. Clients before release 0.5 would close the connection.
+ * Whether the connection is from a client that understands the response `send-again`, which asks it to repeat a
+ * request. Clients before release 0.5 would close the connection on getting it. In a client's greeting, the field
+ * `process` has its protocol version.
  */
 function sendsAgain({ hello }: Link): boolean {
   return hello.role === "client" && hello.process >= 5;

@@ -15,7 +15,10 @@ export class PageTurns {
   #running = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** `mayBegin` decides whether a further page may start while `running` pages are being collected. */
+  /**
+   * This queue is for requests that collect a page of keys or values. `mayBegin` decides whether a further one may
+   * start while `running` of them are in progress.
+   */
   constructor(
     private readonly clock: Pick<Clock, "monotonicMs" | "after">,
     private readonly mayBegin: (running: number) => boolean,
@@ -36,7 +39,8 @@ export class PageTurns {
     const end: Reply<T> = (outcome) => {
       this.#running--;
       answer(outcome);
-      // The next page starts in a later turn of the event loop, so that reads and writes can run between two pages.
+      // The next waiting request for a page of keys or values starts in a later turn of the event loop, so that reads
+      // and writes of single keys can run between two such requests.
       if (this.#waiting.length > 0) clock.after(0, () => this.#next());
     };
     let cancel: (() => void) | undefined;
@@ -49,7 +53,8 @@ export class PageTurns {
     this.#waiting.push(run);
     this.#next();
     if (!this.#waiting.includes(run)) return;
-    // The page needs its own timeout while it waits, because the pages ahead of it may have much later deadlines.
+    // A request that waits in this queue needs a timer for its own timeout, because the requests ahead of it may have
+    // much later deadlines.
     cancel = clock.after(leftMs, () => {
       this.#waiting.splice(this.#waiting.indexOf(run), 1);
       answer(PAGE_TOO_LATE);

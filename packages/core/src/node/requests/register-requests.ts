@@ -137,7 +137,8 @@ export class RegisterRequests {
    */
   #nameOf({ operation: tag, ifAbsent }: RegisterPlan): OperationName {
     const { primitives, rng } = this.node;
-    // The client's checksum of the write does not include `ifAbsent`, for compatibility with release 0.1. It is mixed
+    // `tag.check` is the client's checksum of the write, which detects an idempotency key that is reused for a
+    // different write. For compatibility with release 0.1, it does not include the condition `ifAbsent`. That is mixed
     // in here, so that a conditional write differs from an unconditional one.
     if (tag !== undefined) return { id: primitives.hash64(tag.id), check: (low32(tag.check) ^ Number(ifAbsent)) >>> 0 };
     return { id: joined(rng.float() * 2 ** 32, rng.float() * 2 ** 32), check: DRAWN_BY_NODE };

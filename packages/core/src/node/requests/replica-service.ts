@@ -77,8 +77,9 @@ export class ReplicaService {
     // node.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
-    // A complete state ends the damage of a record, but not that of a register. A register needs its own repair, which
-    // also ends the consensus rounds that may have counted the lost vote.
+    // `complete` means that the state was merged from all other owners, so storing it repairs a damaged record here.
+    // That is not enough for a register: the damage may have destroyed a consensus vote of this node. A register has
+    // its own repair, which also ends the consensus rounds that may have counted that vote.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>
       answer(fence.serves(key.partition, request) ? { kind: "stored", status } : fence.refusal(key.partition)),

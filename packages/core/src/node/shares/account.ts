@@ -7,8 +7,10 @@ import type { Pool } from "../api/shares.js";
 import { Lane } from "./lane.js";
 
 /**
- * The integer that stands for all of a pool of connections or watches. Each slot that a user holds counts as a fraction
- * of it, because slots of one pool can have different limits. Integers, unlike floats, add up without rounding errors.
+ * A user may take only a fraction of a node's connections, or of its watches. This integer stands for all of them, and
+ * each one that a user holds counts as this number divided by the limit that applies to it. A plain count would not do,
+ * because connections on different ports have different limits. Integers, unlike floats, add up without rounding
+ * errors.
  */
 const WHOLE_POOL = 2 ** 40;
 /**
@@ -18,21 +20,28 @@ const WHOLE_POOL = 2 ** 40;
 const PRESENT_MS = 15_000;
 
 /**
- * A watch that occupies one of the user's watch slots. It keeps the slot while it waits for a page of changes, and for
- * a short time between two pages.
+ * A watch that counts against its user's limit on concurrent watches. It counts while it waits for a page of changes,
+ * and for a short time between two pages.
  */
 export interface HeldWatch {
   readonly release: () => void;
-  /** Ends the watch's wait. It is set only while the watch is waiting for a page. */
+  /**
+   * Ends the watch's current request for changes early. It is set only while such a request is waiting for a change.
+   */
   end?: () => void;
-  /** The time until which the slot is kept for the watch's next request. It is set only between two pages. */
+  /**
+   * A watch is a series of requests, each for a page of changes. Between two of them, it still counts against its
+   * user's limit on watches until this time. Undefined while a request is running.
+   */
   keptUntilMs?: number;
 }
 
 export class Account {
   readonly reads: Lane;
   readonly writes: Lane;
-  /** The user's watches, by the cursor with which they ask for their next page. */
+  /**
+   * The user's current watches, each under the cursor that its client will send to ask for the next page of changes.
+   */
   readonly watches = new Map<string, HeldWatch>();
   /**
    * The user's clients, by the random number in their greetings: how many connections each has open, and when its last
@@ -53,8 +62,9 @@ export class Account {
   }
 
   /**
-   * Takes one of the `placesMax` slots of a pool, such as connections or watches. Returns the function that frees the
-   * slot. Returns undefined if the user would then exceed the fair share of the pool by more than `spare` slots.
+   * Counts one more connection or watch (`pool` says which) against this user, and returns the function that releases
+   * it. `placesMax` is how many of them the node allows for all users together. Returns undefined if the user would
+   * then exceed a fair share of that number by more than `spare`.
    */
   hold(pool: Pool, placesMax: number, spare: number): (() => void) | undefined {
     let part = Math.floor(WHOLE_POOL / placesMax);
@@ -69,8 +79,8 @@ export class Account {
   }
 
   /**
-   * Frees the watch slots and forgets the clients that have not been used for a while. Returns whether the account is
-   * still needed.
+   * Stops counting the user's watches that have not asked for their next page in time, and forgets the user's clients
+   * that have been disconnected for a while. Returns whether this record of the user's resources is still needed.
    */
   sweep(nowMs: number): boolean {
     for (const [cursor, { keptUntilMs = Infinity, release }] of this.watches) {

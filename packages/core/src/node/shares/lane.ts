@@ -6,24 +6,25 @@
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 
-/** A request that is queued or running in a user's lane. */
+/** A request that is running, or is waiting in the queue for one user's reads or writes. */
 export interface Turn {
   readonly weight: number;
   /**
-   * How much of the grant's `writesPerSecond` the request uses, as time: at 10 writes per second, a write costs 100 ms.
-   * It is 0 if there is no rate limit.
+   * How much of its user's write rate limit (the grant's `writesPerSecond`) the request uses, as time: at 10 writes per
+   * second, a write costs 100 ms. It is 0 if there is no rate limit.
    */
   readonly costMs: number;
   begin(): void;
 }
 
 /**
- * The burst size of the rate limit. A user who has been idle may make this many milliseconds' worth of writes at once.
+ * The burst size of a user's write rate limit. A user who has been idle may make as many writes at once as the rate
+ * allows in this many milliseconds.
  */
 const BURST_MS = 1_000;
 /**
- * If none of a user's running requests ends for this long, further requests may begin. The running ones are then
- * probably waiting for a busy key or a distant member, which costs other users little.
+ * Only a few requests of one user run at once. But if none of them ends for this long, further ones may begin. The
+ * running ones are then probably waiting for a busy key or a distant member, which costs other users little.
  */
 const STALLED_MS = 50;
 
@@ -31,15 +32,16 @@ export class Lane {
   readonly #waiting = new Set<Turn>();
   #running = 0;
   /**
-   * The running requests that count against the limit on concurrent work. Requests that have stalled for `STALLED_MS`
-   * are dropped from this set.
+   * The user's running requests that count against the limit on how much one user may run at once. If none of them ends
+   * for `STALLED_MS`, they are dropped from this set, so that others can begin.
    */
   readonly #working = new Set<Turn>();
   #weight = 0;
   #movedAtMs = 0;
   /**
-   * The state of the rate limit: the time until which the writes that have begun use up the allowed rate. Each write
-   * moves it forward by its `costMs`.
+   * The state of the user's write rate limit: the time up to which the allowed rate is already spent. Each write that
+   * begins moves it forward by its `costMs`, such as 100 ms at 10 writes per second. Writes wait while it is too far in
+   * the future.
    */
   #spentUntilMs = -Infinity;
   #wake: { readonly atMs: number; readonly cancel: () => void } | undefined;
@@ -60,7 +62,10 @@ export class Lane {
     return this.#running === 0 && this.#waiting.size === 0 && this.#spentUntilMs <= this.clock.monotonicMs();
   }
 
-  /** Whether the request is delayed by the grant's rate limit, and not only by the limit on concurrent requests. */
+  /**
+   * Whether the request must wait because of its user's write rate limit, and not only because of the limit on that
+   * user's concurrent requests.
+   */
   isOverRate(turn: Turn): boolean {
     return this.#dueAtMs(turn) > this.clock.monotonicMs();
   }

@@ -31,13 +31,14 @@ const BYTES_PER_WEIGHT = 4 * 1024;
 /** The estimated memory of a queued request frame, in addition to its values. */
 const FRAME_BYTES = 2 * 1024;
 /**
- * How long a watch keeps its slot after a page, waiting for the request for the next page. It is shorter after the
- * `first` page, because most short watches end there, and a client cannot report that a watch has ended at that point.
+ * A watch is a series of requests, each for a page of changes. This is how long it still counts against its user's
+ * limit on watches after a page, if the next request does not come. The time is shorter after the `first` page, because
+ * most short watches end there, and a client cannot report that a watch has ended at that point.
  */
 const KEPT_MS = { first: 1_000, later: limits.watchWaitMs };
 /**
- * A user's already connected clients may exceed the user's share of connections by this many. A client that renews its
- * grant opens a new connection before it closes the old one.
+ * A user may hold only a share of the node's connections. Clients of that user which are already connected may exceed
+ * the share by this many, because a client that renews its grant opens a new connection before it closes the old one.
  */
 const RENEWALS_MAX = 8;
 
@@ -173,8 +174,8 @@ export class UserShares implements Shares {
         try {
           run(answer, waitedMs);
         } catch (error) {
-          // Do not let the error escape. This code was called by a timer or by the completion of another request, and
-          // neither could handle it.
+          // Starting the queued request has thrown an exception. Turn it into that request's response. This code was
+          // called by a timer or by the completion of another request, and neither could handle the exception.
           answer(this.#mistaken(error));
         }
       },

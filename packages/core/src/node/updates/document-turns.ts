@@ -27,18 +27,23 @@ const TURN_MS_MAX = limits.requestTimeoutMs / 2;
  */
 const WAITING_SHARE = 3 / 4;
 /**
- * The same fraction for a patch through a plain bucket. It is less than a third, because a member that has forwarded
- * such a patch asks the next owner after a third of the time.
+ * The fraction of its remaining time for which a patch waits for other writes of its key, if it was not sent through
+ * the API for documents. It is less than a third, because a member that has forwarded such a patch asks the next owner
+ * after a third of the time.
  */
 const PLAIN_WAITING_SHARE = 1 / 4;
 
 interface Busy {
   /**
-   * How many updates that have lost now have the document to themselves. The writes in `parked` wait until that ends.
+   * An update that has lost a race against another write gets the document to itself for its next attempt. This is how
+   * many such attempts are running now. Other writes wait in `parked` until there are none.
    */
   turns: number;
   readonly parked: Set<() => void>;
-  /** One entry for each running write of the document: the callbacks of the reads that wait for its end. */
+  /**
+   * One entry for each write of the document that is running now. Each entry has the callbacks of the reads that wait
+   * until that write has ended.
+   */
   readonly writes: Set<(() => void)[]>;
 }
 
@@ -99,9 +104,10 @@ export class DocumentTurns {
         this.#forget(hash, busy);
       });
     };
-    // While another update has the document to itself, a first attempt of an update is refused, and runs again. A retry
-    // must not be refused, because its first attempt may still take effect: it runs at once. An update over HTTP, of
-    // which it is unknown whether it is a retry, waits like a put.
+    // An update that has lost a race may have the document to itself for a while (`busy.turns`). What happens to
+    // another write meanwhile depends on its kind. The first attempt of an update is refused, so that its client runs
+    // it again. A retry of an update runs at once: it must not be refused, because its first attempt may still take
+    // effect. A put or a patch waits, and so does an update over HTTP that may or may not be a retry.
     const maybeRetry = update?.operation?.maybeRetry === true;
     if (busy.turns === 0 || update?.hasLost === true || (maybeRetry && !update.judgesAttempt)) return run();
     if (update !== undefined && !maybeRetry) return reply(UPDATE_LOST);

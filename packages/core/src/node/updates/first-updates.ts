@@ -1,7 +1,7 @@
 /**
- * A client of release 0.2 sends the first update of a new key without a change record. That would look like a put,
- * whose numbers are set absolutely and not added to concurrent increments (I628). Later clients send an empty record
- * with a real put, so the two can be told apart.
+ * Adds the change record that a client of release 0.2 leaves out of the first update of a new key. Without it, the
+ * update would look like a put, whose numbers count as set to that amount, and are not added to concurrent increments
+ * (I628). Later clients send an empty change record with a real put, so their puts are not mistaken for such an update.
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { encodeRecord } from "../../merging/record/codec.js";
@@ -12,8 +12,8 @@ import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 
 /**
- * Adds the change record that a client of release 0.2 has left out of a key's first update, if the bucket has a `sum`
- * rule. Other puts are returned unchanged.
+ * Adds the change record that a client of release 0.2 has left out of a key's first update, so that its numbers are
+ * merged as increments. That matters only if the bucket has the merge rule `sum`. Other puts are returned unchanged.
  */
 export function withFirstRecord(put: PutCommand, buckets: Pick<Buckets, "configOf">, text: TextCodec): PutCommand {
   const { id, value, context, replacesOwn, ifAbsent, changes, patch, document } = put;

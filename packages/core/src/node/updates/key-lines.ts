@@ -19,25 +19,32 @@ import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 
 /**
- * How many more requests may run together after a turn has ended without a write. Such a turn suggests that the next
- * ones will not write either, and so cannot conflict.
+ * The requests in a key's queue normally run one at a time. Each time one of them ends without a write, this many more
+ * may run together. The next ones probably will not write either, and so cannot conflict.
  */
 const WIDENING = 3;
 /** The fraction of its remaining time for which a request waits in a queue. It needs the rest to run. */
 const WAITING_SHARE = 0.8;
 /**
- * How long a reservation may stay at the head of its queues. It is shorter than `transactionPatienceMs`, after which
- * all waiting requests run regardless, so that one client that has gone does not break up the queue.
+ * A client whose transaction has lost a race may *reserve* its keys for its next attempt. This is how long such a
+ * reservation may stay at the head of the keys' queues. It is shorter than `transactionPatienceMs`, after which all
+ * waiting requests give up queuing and run at once. So one client that has disappeared does not cause that.
  */
 const KEPT_MS = limits.transactionPatienceMs / 2;
 /**
- * How long an update may stay at the head of its queue after its read. Its write may never come: the client's function
- * can be slow, or decide against writing.
+ * After a client's update has read a contended key, the other requests in that key's queue wait for the update's write
+ * for at most this long. The write may never come: the client's function can be slow, or decide against writing.
  */
 const UPDATE_MS = 100;
-/** How long a transaction that has timed out in a queue is remembered, so that its retry keeps its position. */
+/**
+ * How long a transaction that has timed out in its keys' queues is remembered, so that its retry keeps its position in
+ * those queues.
+ */
 const RETRY_MS = 2_000;
-/** An urgent transaction is queued as if it had arrived this much earlier, which puts it ahead of all others. */
+/**
+ * A transaction is urgent if its client has lost a race even though it had reserved its keys. It is queued as if it had
+ * arrived this much earlier, which puts it ahead of all transactions that are not urgent.
+ */
 const HEAD_START_MS = 2 ** 32;
 
 const TOO_LATE = fail(
@@ -53,18 +60,21 @@ export const CONFLICT = fail(
 
 export interface Wish {
   readonly ids: readonly Uint8Array[];
-  /** The name of the transaction's record. A retry has the same name, and so keeps its position in the queues. */
+  /**
+   * Identifies the transaction: the name of the record in which two-phase commit stores its outcome. A retry has the
+   * same name, and so keeps its position in the keys' queues.
+   */
   readonly name: Uint8Array;
   readonly isReservation: boolean;
   readonly isUrgent: boolean;
 }
 
 /**
- * How a request's turn has ended, which decides how many of the waiting requests may run next.
+ * How a request at the head of a key's queue has ended, which decides how many of the waiting requests may run next.
  *
  * - `done`: the request has succeeded, so the next ones run one at a time.
  * - `refused`: it has written nothing, so more may run together.
- * - `failed`: it has come to no decision.
+ * - `failed`: it has neither succeeded nor been refused, for example because it timed out. The number stays as it is.
  * - `unreadable`: the key could not be read. All waiting requests run at once, because they are likely to fail too, and
  *   should report that cause instead of a timeout.
  */
@@ -72,19 +82,23 @@ type Ending = "done" | "refused" | "failed" | "unreadable";
 
 export interface Turn {
   readonly hasWaited: boolean;
-  /** Whether the client has given up its reservation since the turn began. */
+  /**
+   * For a request that reserves a transaction's keys for its client's next attempt: whether the client has given that
+   * reservation up since the request began to run.
+   */
   isReleased(): boolean;
   end(ending: Ending): void;
   /**
-   * For a reservation that has succeeded: it stays at the head of its queues until the client releases it, or until
-   * `KEPT_MS` have passed.
+   * Call this when a client has reserved a transaction's keys for its next attempt. The reservation then stays at the
+   * head of the keys' queues until the client releases it, or until `KEPT_MS` have passed.
    */
   keep(): void;
 }
 
 /**
- * Asks for a longer time at the head of the queue, `ms`, for a document's update that has lost a race and cannot
- * reserve its key. `onEnd` is called when that time ends, before the next request runs.
+ * Lets an update stay at the head of its key's queue for `ms`, which may be longer than usual. It is for an update of a
+ * document that has lost a race against another write, and needs that time to run its function again. `onEnd` is called
+ * when the update leaves the head, before the next request runs.
  */
 export interface LongTurn {
   readonly ms: number;
@@ -106,7 +120,7 @@ interface Line {
 
 interface Place {
   readonly lines: readonly Line[];
-  /** The hash of a transaction's name. */
+  /** Set if this queued request is a transaction: the hash of the name that identifies it across its retries. */
   readonly hash?: bigint;
   readonly isReservation?: boolean;
   /**
@@ -116,7 +130,10 @@ interface Place {
   readonly sinceMs: number;
   readonly run: (turn: Outcome<Turn>) => void;
   readonly onEnd?: (() => void) | undefined;
-  /** For an update: the response to its read, by which its write is recognized later. */
+  /**
+   * Set if this queued request is an update that has read its key: the response to that read. When a write replaces the
+   * version in it, the update leaves the queue.
+   */
   got?: Got;
   state: "waiting" | "running" | "ended";
   cancel?: () => void;
@@ -124,11 +141,15 @@ interface Place {
 
 export class KeyLines {
   readonly #lines = new BusyKeys<Line>();
-  /** The queued transactions, by the hash of their name. */
+  /**
+   * The transactions that are in the keys' queues, each under the hash of the name that identifies it across its
+   * retries.
+   */
   readonly #places = new BusyKeys<Place>();
   /**
-   * Waiting requests that may be able to run now. They are started from a loop, because requests that fail
-   * synchronously would otherwise nest calls as deep as their queue is long.
+   * Requests that may have reached the head of their keys' queues, and so may be able to run now. A loop starts them.
+   * If each were started directly by the one before it, requests that fail synchronously would nest calls as deep as
+   * their queue is long.
    */
   readonly #due = new Set<Place>();
   #isPassing = false;
@@ -158,9 +179,10 @@ export class KeyLines {
   }
 
   /**
-   * Queues the read of an update, and calls `read` when it is at the head. The update stays there until
-   * {@link written}. A key gets a queue only once an update has lost a race (`lostForMs` above 0), so that keys without
-   * contention cost nothing.
+   * Puts a client's update into its key's queue, and calls `read` to read the key when the update is at the head. The
+   * update stays there until its write has ended ({@link written}), or its time is up. A key gets a queue only once an
+   * update of it has lost a race against another write (`lostForMs` above 0), so that keys without contention cost
+   * nothing.
    */
   update(
     { key: { hash }, deadlineAtMs }: Pick<Request, "key" | "deadlineAtMs">,
@@ -176,8 +198,8 @@ export class KeyLines {
         place.got = outcome.value;
         const turnMs = Math.max(UPDATE_MS, long?.ms ?? 0);
         this.#lapse(place, turnMs, "refused");
-        // A longer turn counts as progress in advance. Otherwise the waiting requests would take the queue for stuck,
-        // and run regardless.
+        // Waiting requests give up queuing, and all run at once, if the queue has not moved for a while. This update
+        // may stay at the head for longer than that, so move the queue's time of last progress into the future.
         if (long !== undefined) line.movedAtMs = this.clock.monotonicMs() + Math.max(0, turnMs - KEPT_MS);
       }
       reply(outcome);
@@ -190,8 +212,9 @@ export class KeyLines {
   }
 
   /**
-   * Called when a write of the key has ended. It removes from the queue the updates that have read the version which
-   * that write replaced: each of them has either made this write, or can no longer succeed.
+   * Called when a write of the key has ended. Removes from the key's queue each update that has read the version which
+   * that write replaced. Such an update has either made this write, or can no longer succeed, so the next request need
+   * not wait for it.
    */
   written(hash: bigint, isMadeFrom: (got: Got) => boolean): void {
     const over = this.#lines.get(hash)?.places.filter(({ got }) => got !== undefined && isMadeFrom(got));
@@ -215,7 +238,10 @@ export class KeyLines {
     return () => (place.state === "waiting" ? this.#run(place) : undefined);
   }
 
-  /** Removes a reservation from its queues. A client that gives up may release it while it is still waiting. */
+  /**
+   * Removes a reservation, by which a client holds a transaction's keys for its next attempt, from those keys' queues.
+   * A client that gives up may release it while it is still waiting there.
+   */
   release(reservation: Uint8Array): void {
     const place = this.#places.get(this.primitives.hash64(reservation));
     if (place?.state === "waiting") this.#dismiss(place);
@@ -223,8 +249,8 @@ export class KeyLines {
   }
 
   /**
-   * Fails all waiting reservations with `why`, so that their clients turn to another node. This node is stopping, and
-   * would refuse the commits that follow them.
+   * Called when this node is stopping. Fails with `why` all waiting requests to reserve a transaction's keys, so that
+   * their clients turn to another node. This node would refuse the transactions for which they reserve the keys.
    */
   stop(why: Outcome<never>): void {
     for (const place of this.#places.values())
@@ -238,9 +264,10 @@ export class KeyLines {
   }
 
   /**
-   * Lets a request wait until `untilMs`. If its queues make no progress for `patienceMs`, it runs regardless. The
-   * transaction at their head may be stuck at another key; and if no majority is reachable, each client should get that
-   * error, not a timeout.
+   * Lets a request wait in its keys' queues, and fails it at `untilMs`. If those queues make no progress for
+   * `patienceMs`, the request runs without waiting for the ones ahead of it. There are two reasons. The transaction at
+   * the head may be stuck at another key. And if no majority is reachable, each client should get that error, and not a
+   * timeout.
    */
   #wait(place: Place, untilMs: number, patienceMs: number): void {
     const nowMs = this.clock.monotonicMs();
@@ -311,7 +338,10 @@ export class KeyLines {
   }
 }
 
-/** The queues in which the request is not yet among those that may run. */
+/**
+ * A request waits in one queue for each of its keys. Returns those queues in which it is not yet far enough ahead to
+ * run.
+ */
 function linesBefore(place: Place): Line[] {
   return place.lines.filter(({ places, width }) => places.lastIndexOf(place, width - 1) < 0);
 }

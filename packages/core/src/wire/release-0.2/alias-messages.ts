@@ -1,6 +1,7 @@
 /**
- * A forwarded write together with its `alias`, the second operation tag by which a retry is recognised across the
- * upgrade from release 0.2. It is a separate message because `put` has no field for the alias.
+ * A write that a member forwards together with its `alias`: the operation id and checksum that release 0.2 would have
+ * derived for it. With those, a retry is recognised even if its first attempt ran before the upgrade from 0.2. It is a
+ * separate message because `put` has no field for the alias.
  */
 import { declared, request } from "../descriptor.js";
 import { fields, u64, type Field, type ValueOf } from "../fields.js";

@@ -24,7 +24,10 @@ export interface Digests {
 
 /** A replica's result for one key of a `digests` request. */
 export interface DigestSaid {
-  /** As in `digested`, except that the replica also reports `unknown` if it would have to read its disk. */
+  /**
+   * Whether the replica has a state of the key, as in the response to a single `digest` request. In a batch, the
+   * replica also reports `unknown` if it would have to read its disk to tell.
+   */
   readonly status: ReplicaStatus;
   readonly digest: bigint;
 }

@@ -12,9 +12,10 @@ export interface Upgrade {
 }
 
 /**
- * Returns `tag` with the write's operation id under release 0.2 as its `alias`, where that is needed. It is needed
- * during the upgrade, because a write that release 0.2 has accepted may still be retried. It is always needed with
- * `replacesOwn`, because a client may replace its own write from release 0.2 at any later time.
+ * Returns `tag` with an `alias`, if one is needed: the operation id that release 0.2 would have derived for the same
+ * write. It is needed during the upgrade from 0.2, because a write that the old release has accepted may still be
+ * retried. It is always needed for a write with `replacesOwn`, which replaces its client's earlier writes and finds
+ * them by their operation ids: those writes may date from release 0.2.
  */
 export function underBothNames(
   upgrade: Upgrade,

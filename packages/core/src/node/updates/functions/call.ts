@@ -35,12 +35,14 @@ export interface Call {
    */
   readonly follows?: Uint8Array | undefined;
   /**
-   * Set for a write of a document. No other member may write documents of the partition at the same time (permits.ts).
+   * What the call does to a document, such as an update or a patch. Undefined if it is not a write of a document. If it
+   * is set, the call first waits for the partition's permits, so that no other member writes its documents at the same
+   * time (permits.ts).
    */
   readonly action?: DocumentAction;
   /**
-   * Whether the client has skipped the read, and starts from the value that an earlier call returned. Only clients of
-   * release 0.3 do that (remembered.ts).
+   * Whether this is an update of a document whose client has not read the key first, but starts from the value that an
+   * earlier request returned to it. Only clients of release 0.3 do that (remembered.ts).
    */
   readonly isRemembered?: boolean;
   /**
@@ -48,11 +50,14 @@ export interface Call {
    * finds that out from the other owners.
    */
   readonly judgesAttempt?: boolean;
-  /** Whether the writer has sent the value from which its edit started, as a caller over HTTP may. */
+  /**
+   * Whether the write of a document includes the value from which its writer's edit started. A caller over HTTP may
+   * send that value.
+   */
   readonly hasBase?: boolean;
   /**
-   * Whether the call may run if only fallbacks have replied to its read and do not have the key, although an owner may
-   * have it.
+   * A function reads the key before it runs. If only fallbacks respond to that read, and they do not have the key, an
+   * owner may still have it. This says whether the call may then run as if the key were absent.
    */
   readonly isUnprovenFine?: boolean;
   /** A size limit for the resulting value from the user's grant. It applies in addition to the node's limit. */
@@ -69,8 +74,9 @@ export interface Applied
   extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs" | "declined"> {
   readonly body: Uint8Array | undefined;
   /**
-   * The context that covers only the call's own write and what that has replaced. After a retry, `context` also covers
-   * later writes, which the client has not seen.
+   * A causal context that covers only this call's own write, and the versions that it replaced. The field `context` can
+   * cover more: if the call is a retry of a write that was already applied, it also covers later writes, which the
+   * client has not seen.
    */
   readonly ownContext: Uint8Array;
 }

@@ -33,7 +33,10 @@ import type { Permits } from "./permits.js";
 import type { Rounds } from "./rounds.js";
 import type { Settling } from "./settling.js";
 
-/** What is remembered of the read with which an update began, if a quorum of owners has served it. */
+/**
+ * What this node remembers of the read with which a client began an update of a document, so that the update's write
+ * need not read again. It is kept only if owners alone, and no fallback, made up the read's quorum.
+ */
 interface Read {
   readonly context: Uint8Array;
   readonly tenure: number;
@@ -41,13 +44,15 @@ interface Read {
 }
 
 /**
- * How long an update's read spares its write a second read. Other members write without this node's permit only after
- * this node has been silent for longer than this (base/promptness.ts).
+ * The write of a document's update need not read from a quorum again if the update's own read began at most this long
+ * ago, and this node has held the partition's permits since. Other members write without this node's permit only after
+ * this node has been silent for longer than this (base/promptness.ts), so none can have done that since the read.
  */
 const READ_VALID_MS = 500;
 /**
- * The size of the table of remembered reads. Keys share its slots by their hash. If another key has taken a slot, the
- * update just takes the longer way.
+ * This node remembers the latest read of an update for each key, so that the update's write can skip its own quorum
+ * read. This is the size of that hash table. If another key has overwritten a key's entry, its update just reads again,
+ * in rounds.ts.
  */
 const SLOTS = 4_096;
 const NO_RULES = {};
@@ -70,8 +75,8 @@ export class ConditionalUpdates {
   }
 
   /**
-   * Wraps `reply` for the read of an update, so that the read is remembered for the update's write. Call it when the
-   * read begins.
+   * Wraps `reply` for the read with which a client begins an update of a document. The read is then remembered, so that
+   * the update's write can skip a second quorum read. Call this when the read begins.
    */
   noting({ hash, partition }: KeyId, reply: Reply<Got>): Reply<Got> {
     const tenure = this.permits.tenureOf(partition);
@@ -93,8 +98,8 @@ export class ConditionalUpdates {
     const { key } = request;
     const version = this.#followsRead(key, plan) ? this.#versionOf(order) : undefined;
     if (version === undefined) return false;
-    // The response contains the new state as a read would return it. That includes a context, so the write need not
-    // build one of its own.
+    // The response to an update contains the key's new state as a read would return it. That includes a causal context,
+    // so the write need not build one of its own.
     request.wantsContext = false;
     const fast = this.writes.versions.createFast({ request, plan: version, context, copies });
     if (fast === undefined) return false;
@@ -108,8 +113,9 @@ export class ConditionalUpdates {
           key,
           states.decode(body).siblings.map(({ dot }) => dot),
         );
-      // A confirmed state only saves the next version from copying receipts. Versions that have an operation id of
-      // their own copy none anyway, so their states are not noted.
+      // Note whether all owners have this state, in which case the key's next version need not copy its receipts. That
+      // matters only if the operation id was stored as a receipt. Versions that have it as their own `operation` copy
+      // no receipts anyway.
       if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };
@@ -121,8 +127,10 @@ export class ConditionalUpdates {
   }
 
   /**
-   * Whether this write follows a remembered read that is still valid: a recent one, since which this node has held all
-   * permits. A context is signed for its key, so the read of another key in the same slot never matches.
+   * Whether this write of a document can skip its quorum read, because this node remembers the read with which the
+   * client began the update. That read must be recent, and this node must have held all of the partition's permits
+   * since. Keys can collide in the table of reads, but another key's read never matches: the contexts are compared, and
+   * each is signed for its key.
    */
   #followsRead({ hash, partition }: KeyId, { isImmediate, operation, context }: DocumentPlan): boolean {
     const read = isImmediate && operation?.maybeRetry !== true ? this.#reads[low32(hash) % SLOTS] : undefined;
@@ -144,7 +152,8 @@ export class ConditionalUpdates {
     const { edit, operation } = plan;
     const { value, contentType, writer, ttlSeconds, expiresAtMs } = edit;
     const { conflicts: mode, merge: rules = NO_RULES, changes: setting } = buckets.configOf(key.id);
-    // An update that gives no expiry keeps the current one, which only rounds.ts works out.
+    // An update that gives no TTL or expiry time keeps the document's current expiry. Only the general path (rounds.ts)
+    // handles that, so leave the update to it.
     if ((ttlSeconds ?? expiresAtMs) === undefined) return undefined;
     if (membership.clockDoubt !== undefined || value.length > settings.valueBytesMax) return undefined;
     const record = replica.glance(key);
@@ -165,9 +174,9 @@ export class ConditionalUpdates {
     const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
     const changes = recordChanges(versions, edit, rules, options);
     if (!isJson(edit, changes !== undefined, text)) return undefined;
-    // If two attempts of an increment both ran, the merge needs both versions to count the amount once. So in a bucket
-    // with a `sum` rule, the id is stored only as a receipt: versions with the same `operation` would be reduced to
-    // one.
+    // Two versions with the same `operation` id count as duplicates, and one of them is dropped. That would be wrong
+    // for a counter: if two attempts of an increment both ran, the merge needs both versions to count the amount
+    // exactly once. So in a bucket with the merge rule `sum`, the id is stored only as a receipt.
     const isCounting = RulesAt.root(rules).maySum;
     return {
       value,

@@ -10,13 +10,14 @@ import { low32 } from "../../../base/bytes.js";
 import type { KeyId } from "../../../base/key-id.js";
 
 /**
- * How many older receipts a new version copies from the state that it replaces, in addition to one for each sibling of
- * that state.
+ * A new version copies receipts from the state that it replaces, so that an owner which has missed those writes still
+ * recognizes their retries. It copies at most this many, plus one for each sibling of that state.
  */
 export const PASSED_ON_MAX = 32;
 /**
- * The size of the table of digests, which takes 256 KiB. Keys share its slots by their hash. If another key has taken a
- * slot, the state counts as not confirmed, which only costs a few more receipts.
+ * The size of the hash table, of 256 KiB, that has for each key the digest of its last state that all owners have
+ * confirmed. If another key has overwritten a key's entry, its state counts as not confirmed. That only means that its
+ * next version copies a few more receipts.
  */
 const SLOTS = 32_768;
 
@@ -32,13 +33,16 @@ export class ConfirmedStates {
   }
 
   /**
-   * How many of a state's receipts the next version must copy. `digest` is undefined if the state is not the one that
-   * this node has stored. `isNamed` says whether the next version has a receipt of its own.
+   * How many receipts a key's next version must copy, at most, from the state that it replaces. It need copy none if
+   * all owners have confirmed that state, and so have its receipts. `digest` is the state's digest, or undefined if it
+   * is not the state that this node has stored. `versions` is its number of siblings, and `isNamed` says whether the
+   * next version has a receipt of its own.
    */
   passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number, isNamed: boolean): number {
     const isConfirmed = digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest;
-    // A tombstone is kept for as long as its newest receipt may be needed for a retry (I53). So the receipts may be
-    // dropped only by a version that brings a newer one of its own.
+    // If the key is deleted later, its tombstone is kept for as long as a retry may need the newest receipt in its
+    // state (I53). So the state must not be left without that receipt: the old ones may be dropped only by a version
+    // that brings a newer one of its own.
     return isConfirmed && isNamed ? 0 : versions + PASSED_ON_MAX;
   }
 }

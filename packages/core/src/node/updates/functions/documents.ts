@@ -26,7 +26,10 @@ const NO_VALUE = new Uint8Array();
  */
 const FOLLOWING_WAITS_MS = [20, 100, 400];
 
-/** Builds the response that a read of this state would give. */
+/**
+ * Builds the response that a GET of the key would give if it found the encoded state `body`. The response to a write of
+ * a document includes that.
+ */
 export type Show = (
   key: KeyId,
   body: Uint8Array | undefined,
@@ -97,8 +100,9 @@ export function startDocument(
 }
 
 /**
- * Leaves the value out of a response if the key's only version has exactly the value that the client has just sent, to
- * save bytes. No document is empty, so the client recognizes an empty value as its own.
+ * The response to a write of a document contains the key's new state. To save bytes, this empties the value in it, if
+ * the state's only version has exactly the value that the client has just sent. No document is empty, so the client
+ * knows to put its own value back in.
  */
 function withoutValue(states: Rounds["node"]["states"], got: Got, { value }: DocumentEdit): Got {
   const state = got.body.length === 0 ? undefined : states.decode(got.body);

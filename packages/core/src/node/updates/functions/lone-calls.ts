@@ -20,7 +20,10 @@ import type { Applied, Call } from "./call.js";
 import { attemptOn, orderOf } from "./version-orders.js";
 import type { Settling } from "./settling.js";
 
-/** A call's result on the fast path. The record is not locked, so the caller must store `write` at once. */
+/**
+ * The result of running a function, such as a patch, on the fast path. The key's record is not locked there, so the
+ * caller must store `write` at once, before another write can change the record.
+ */
 export interface LoneWrite {
   readonly write: FastWrite;
   readonly digest: bigint;
@@ -65,8 +68,8 @@ export class LoneCalls {
     const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1, call.operation !== undefined);
     const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
     if (!order.ok) return undefined;
-    // The fast path need not sign a context. `sealPlain` does that below, and caches it for the response to a
-    // document's write and for the next read.
+    // The fast write need not create the response's causal context. `sealPlain` creates and signs it below, and also
+    // caches it, for the response to a document's write and for the key's next read.
     request.wantsContext = false;
     const write = this.writes.versions.createFast(order.value);
     if (write === undefined) return undefined;
@@ -81,7 +84,8 @@ export class LoneCalls {
       context,
       ownContext: context,
       body,
-      // `plain` is undefined only if the new value has expired already.
+      // `plain`, the signed context of a state with one live value, is undefined only if the new value has expired
+      // already. The key then has no value to report.
       siblings: plain === undefined ? 0 : 1,
       expiresAtMs: plain === undefined ? undefined : expiresAtMs,
       declined: undefined,
@@ -90,8 +94,9 @@ export class LoneCalls {
   }
 
   /**
-   * Returns the state from the quorum read if the fast path can handle the call: the state equals this node's own, has
-   * one value, and the call is no retry.
+   * Returns the decoded state that the call's quorum read has found, if the function can run on the fast path. For
+   * that, the state must equal this node's own and have exactly one value, and the call must not be a retry. Otherwise
+   * it returns undefined.
    */
   #stateFor(
     { request, operation, receipt, seen, isRemembered, judgesAttempt }: Call,
@@ -100,8 +105,8 @@ export class LoneCalls {
     const { buckets, membership, replica, states } = this.node;
     if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true || isRemembered === true)
       return undefined;
-    // A named update over HTTP must first be announced to the other owners, so that a retry at one of them knows that
-    // this attempt has begun. Only the general path does that.
+    // An update over HTTP that has an idempotency key must first be announced to the other owners, so that a retry at
+    // one of them knows that this attempt has begun. Only the general path does that.
     if (judgesAttempt === true && operation !== undefined) return undefined;
     if (membership.clockDoubt !== undefined || kindRefusal(buckets, request) !== undefined) return undefined;
     const record = replica.glance(request.key);
@@ -109,13 +114,17 @@ export class LoneCalls {
     if (!this.#plain.read(found.body) || this.#plain.isDeleted) return undefined;
     const state = states.decode(found.body);
     if (seen !== undefined && !state.vector.equals(seen.context.vector)) return undefined;
-    // The fast path looks for an earlier attempt in the state's receipts and in the journal. But an increment may be
-    // remembered only in the counter's change record, so that is checked here.
+    // Leave a repeated call to the general path. The fast write itself looks for an earlier attempt in the state's
+    // receipts and in the journal. But an earlier increment may be remembered only inside the counter's change record,
+    // so that is checked here.
     if (receipt !== undefined && hasReceipt(state.siblings, receipt)) return undefined;
     return this.settling.isDue(request, state) ? undefined : state;
   }
 
-  /** Builds the function's input from the key's one version. Undefined if its value has expired. */
+  /**
+   * Builds the input for the call's function, such as a patch, from the key's only version. Returns undefined if that
+   * version's value has expired.
+   */
   #inputOf(call: Call, { siblings, vector }: KeyState, isFromQuorum: boolean): FunctionInput<unknown> | undefined {
     const { buckets, clock, primitives, releases, settings } = this.node;
     const { argument, operation, receipt, request, seen } = call;

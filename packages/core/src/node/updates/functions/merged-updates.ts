@@ -1,24 +1,34 @@
 /**
  * Counts, for a metric, the updates of documents that were merged with a concurrent write instead of running again on
- * the newer value (I915). A retried update can see that at once. But if two members accept updates at the same time,
- * they notice only when their versions meet. So each member remembers those of its updates that some owner has missed.
+ * the newer value (I915).
+ *
+ * If a retried update finds a write that it has missed, that is known at once. But if two members accept updates of a
+ * key at the same time, it shows only when their states are merged later. So each member remembers those of its updates
+ * that some owner has missed, and checks them at such a merge.
  */
 import type { KeyId } from "../../../base/key-id.js";
 import type { Dot } from "../../../versions/actor.js";
 import type { KeyState } from "../../../versions/key-state.js";
 
-/** How many updates are remembered, which takes about a megabyte. Beyond that, the oldest keys are forgotten. */
+/**
+ * This node remembers the dots of its updates that some owner has missed, to count those that later turn out to be
+ * concurrent with another write. At most this many are kept, which takes about a megabyte. Beyond that, the oldest keys
+ * are forgotten.
+ */
 const DOTS_MAX = 10_000;
 
 export class MergedUpdates {
   count = 0;
-  /** The dots of this node's updates that another member's write may be concurrent with, by the key's hash. */
+  /**
+   * The dots of this node's updates of documents that some owner has missed, by the key's hash. Another member may have
+   * written the key concurrently with them, which the metric of merged updates then counts.
+   */
   readonly #doubted = new Map<bigint, Dot[]>();
   #size = 0;
 
   /**
-   * Remembers updates of this node that not all owners have seen. Another member may have written the key without
-   * knowing of them.
+   * Remembers the dots of updates that this node has written, but that not all owners have seen. Another member may
+   * have written the key without knowing of them. If that shows later, they count in the metric of merged updates.
    */
   doubt({ hash }: KeyId, dots: readonly Dot[]): void {
     if (dots.length === 0) return;
@@ -34,8 +44,9 @@ export class MergedUpdates {
   }
 
   /**
-   * Called when this node has merged its state of the key with another. Counts each remembered update that turns out to
-   * be concurrent with another member's version.
+   * Called when this node has merged its state of a key with another state. It checks this node's updates of the key
+   * that some owner had missed. Each that turns out to be concurrent with another member's version counts in the metric
+   * of merged updates.
    */
   met({ hash }: KeyId, { siblings }: KeyState): void {
     const dots = this.#size === 0 ? undefined : this.#doubted.get(hash);

@@ -19,34 +19,43 @@ import type { PermitParts } from "../collaborators.js";
 /** A request for a permit is repeated after this time, because the request or its response may be lost. */
 const ASK_AGAIN_MS = 1_000;
 /**
- * How long the handover of a permit waits for an acknowledged write to reach the remaining owners too. The member that
- * gets the permit may read from just those owners, and would miss the write.
+ * A write is acknowledged before all owners have it. Before this node hands a permit to another member, it waits up to
+ * this long for its writes to reach the remaining owners too. Otherwise that member might read from just those owners,
+ * and miss a write.
  */
 const SPREAD_MS = 250;
 /**
- * The fraction of its remaining time for which a write waits for permits. Then it runs without them, because the store
- * must stay writable.
+ * The fraction of its remaining time for which a write of a document waits for the partition's permits. Then it runs
+ * without them, because the store must stay writable.
  */
 const WAITING_SHARE = 1 / 2;
-/** A slow member is asked for at most this many permits at a time, so that the requests do not add much to its load. */
+/**
+ * This node collects the permits of a slow member in advance, one for each partition that they both own. It asks for at
+ * most this many at a time, so that the requests do not add much to that member's load.
+ */
 const COLLECTED_AT_ONCE = 1_024;
 /** The largest ticket (a Lamport timestamp that orders requests for permits) that a message can carry. */
 const TICKET_MAX = 2 ** 48 - 1;
 
 /**
- * Lets one round, a read and write of a document, run. No permit of the partition is handed over until the round calls
- * `leave`.
+ * Allows one round of writes of a document to run. This node hands none of the partition's permits to another member
+ * until the round calls `leave`.
  */
 export interface RoundPermit {
-  /** False if the round runs without some member's permit, so that this member may be writing too. */
+  /**
+   * Whether this node holds all of the partition's permits for this round. If not, a member whose permit is missing may
+   * be writing the partition's documents at the same time.
+   */
   readonly isAlone: boolean;
   /**
-   * False once the partition's owners have changed, so that the permits which were collected may not be the right ones.
+   * Whether the partition still has the owners that it had when this round began. If not, the permits that were
+   * collected for the round may be from the wrong members.
    */
   isCurrent(): boolean;
   /**
-   * Call this before the round's write, and the function that it returns when all owners have replied to that write. In
-   * between, a handover waits for up to `SPREAD_MS`.
+   * Call this before the round's write, and call the function that it returns when all owners have replied to that
+   * write. In between, this node delays handing a permit to another member, for up to `SPREAD_MS`, so that this
+   * member's next read sees the write.
    */
   spread(): () => void;
   leave(): void;
@@ -63,23 +72,36 @@ interface Asker {
   readonly answer: (permit: Permit) => void;
 }
 
-/** The permits of one partition. */
+/**
+ * This node's state of the permits for one partition. It shares one permit with each other owner, and normally needs
+ * all of them to write the partition's documents.
+ */
 class Desk {
-  /** The members whose shared permit this node holds. */
+  /**
+   * This node shares one permit for the partition with each other owner. These are the members whose permit is
+   * currently with this node.
+   */
   readonly held = new Set<string>();
   /**
-   * The members to which this node has handed the shared permit. It must be asked back even from one that this node
-   * does not count as an owner, because either of the two may have missed a change of owners.
+   * The members to which this node has handed the permit that it shares with them. Before it writes, it must ask each
+   * of them for that permit back, even one that it does not count as an owner. Either of the two may have missed a
+   * change of owners, so that member may be writing.
    */
   readonly given = new Set<string>();
-  /** The members that are being asked for their permit, each with the function that withdraws the request. */
+  /**
+   * The members that this node has asked for the permit which it shares with them, and that have not responded yet.
+   * Each has the function that withdraws that request.
+   */
   readonly asked = new Map<string, () => void>();
-  /** The members that could not be reached. The rounds that are waiting now run without their permits. */
+  /**
+   * The members that this node could not reach when it asked for their permit. The writes that are waiting for the
+   * partition's permits now go ahead without those.
+   */
   readonly unreached = new Set<string>();
   waiters: Waiter[] = [];
   /**
-   * The Lamport timestamp of this node's waiting rounds. Of two members that want a permit, the one with the lower
-   * ticket gets it.
+   * The Lamport timestamp (ticket) with which this node asks for permits on behalf of its waiting writes. If two
+   * members want the same permit, the one with the lower ticket gets it.
    */
   ticket = 0;
   askers: Asker[] = [];
@@ -87,13 +109,13 @@ class Desk {
   spreading = 0;
   spreadWait: Deadline | "over" | undefined;
   /**
-   * The partition's placement at the time when this node had collected the permits of all its owners. Undefined while
-   * one is missing.
+   * The partition's placement at the time when this node had collected the permits from all its owners. If the
+   * placement has changed since, there may be new owners to ask. Undefined while a permit is missing.
    */
   wholeFor: Placement | undefined;
   /**
-   * How often this node has collected all permits. If it is the same at two moments, no permit was handed over in
-   * between.
+   * How often this node has completed its set of the partition's permits. If it holds all of them at two moments, and
+   * this number is the same, it has not given any of them away in between.
    */
   tenure = 0;
 
@@ -102,11 +124,14 @@ class Desk {
 
 export class Permits {
   readonly #desks = new Map<number, Desk>();
-  /** A Lamport clock that orders the requests for permits, so that no member waits for ever. */
+  /**
+   * A Lamport clock, from which this node's requests for permits get their timestamps. The request with the lower
+   * timestamp goes first, so that no member waits for ever.
+   */
   #ticket = 0;
   /**
-   * The partitions that need another look. They are handled in a loop, because requests for permits and rounds can end
-   * synchronously, and would otherwise nest calls.
+   * The partitions for which this node must check again whether it can hand over a permit, or start a waiting write. A
+   * loop works through them, because one check can synchronously cause the next, which would otherwise nest calls.
    */
   readonly #due = new Set<Desk>();
   #isAdvancing = false;
@@ -142,8 +167,8 @@ export class Permits {
   }
 
   /**
-   * Lets a round run at once. Call it only while {@link tenureOf} says that this node holds all permits of the
-   * partition.
+   * Lets a round of writes of a document run at once, without asking any member for a permit. Call it only while
+   * {@link tenureOf} says that this node holds all permits of the partition.
    */
   enterAlone(partition: number): RoundPermit {
     return this.#entry(this.#deskOf(partition), true);
@@ -151,8 +176,9 @@ export class Permits {
 
   handle({ partition, ticket }: AskPermit, name: string, answer: Asker["answer"]): void {
     const desk = this.#deskOf(partition);
-    // The request shows that its sender is alive. A member that has just started asks before gossip reports it as up,
-    // and this node must not then write without its permit.
+    // Another member asks for a permit, which shows that it is alive. Note that at once: a member that has just started
+    // may ask before gossip reports it as up. This node would otherwise take it for down, and write without waiting for
+    // its permit.
     this.node.membership.heardFrom(name);
     this.node.slowMembers.of(name).heardFrom();
     desk.unreached.delete(name);
@@ -161,7 +187,10 @@ export class Permits {
     this.#advance(desk);
   }
 
-  /** Asks a slow member for the permits that it shares with this node, so that no write has to wait for one (I1402). */
+  /**
+   * Asks a slow member in advance for the permits that it shares with this node, one for each partition that they both
+   * own. So no write of a document here has to wait for that member later (I1402).
+   */
   collectFrom(name: string): void {
     const { self, identity, placements, releases, slowMembers } = this.node;
     if (!this.#answers(name) || releases.protocolOf(name) < 4) return;
@@ -217,8 +246,9 @@ export class Permits {
   }
 
   /**
-   * Hands permits to the members that asked before this node's waiting rounds did. Returns false if the handover must
-   * first wait for running rounds, or for their writes to reach all owners.
+   * Hands the partition's permit to each member that has asked for it, unless this node's own waiting writes asked
+   * first. Returns false if that must wait, because writes of the partition's documents are still running here, or have
+   * not reached all owners yet.
    */
   #yield(desk: Desk): boolean {
     const { self, clock, deadlines } = this.node;
@@ -239,8 +269,9 @@ export class Permits {
     desk.wholeFor = undefined;
     desk.askers = desk.askers.filter((each) => !first.includes(each));
     for (const { name, answer } of first) {
-      // This node's own earlier request to that member is withdrawn. Its response may still be on the way, and would
-      // make both members believe that they hold the permit.
+      // This node is giving the permit to that member, so it withdraws any request of its own for the same permit. The
+      // response to that request may still be on its way. If it were accepted, both members would believe that they
+      // hold the permit.
       desk.asked.get(name)?.();
       desk.held.delete(name);
       desk.given.add(name);
@@ -250,8 +281,8 @@ export class Permits {
   }
 
   /**
-   * Asks for the missing permits. Runs the waiting rounds when all have come, or when the only ones missing are from
-   * members that do not respond.
+   * Asks the other owners for the permits of a partition that this node lacks. Starts the waiting writes of its
+   * documents when all have come, or when the only ones missing are from members that do not respond.
    */
   #collect(desk: Desk): void {
     const { self, placements, releases } = this.node;

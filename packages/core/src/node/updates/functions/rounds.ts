@@ -102,7 +102,8 @@ export class Rounds {
    */
   #run(line: KeyLine<Waiting>): void {
     const round = sharers(line.waiting);
-    // The request with the most time left reads and writes for all, and those steps observe its deadline.
+    // All calls of a round share one read and one write. These run under the request of the call that has the most time
+    // left (`lead`), and observe its deadline.
     const lead = round.reduce((a, b) => (b.call.request.deadlineAtMs > a.call.request.deadlineAtMs ? b : a));
     lead.deadline?.cancel();
     const { request, needs, sloppy } = lead.call;
@@ -185,8 +186,9 @@ export class Rounds {
   }
 
   /**
-   * Collects what a round needs after its read, with two requests at the same time: the receipts of earlier attempts of
-   * its calls, and which writes all owners have (settling.ts).
+   * Collects what a round needs from the other owners after its read, with two queries at the same time. One looks for
+   * receipts of earlier attempts of the round's calls. The other asks which writes all owners have, so that a counter
+   * can drop their receipts (settling.ts).
    */
   #gather(request: Request, round: readonly Waiting[], read: ReadResult, done: (gathered: Gathered) => void): void {
     const { dotSearch, states } = this.node;
@@ -222,8 +224,9 @@ export class Rounds {
     const first = round.find(({ isGivenUp }) => !isGivenUp);
     let ahead: Ahead | undefined;
     let hasBegun = false;
-    // Finding out exactly whether a call needs a worker means merging and decoding the state once more. For a small
-    // state that is not worth it.
+    // A call with much work runs in a worker process. Finding out exactly whether it needs one means merging and
+    // decoding the key's state once more, which is not worth it for a small state. So estimate first from the state's
+    // size.
     const mayBeLong =
       first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
     if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
@@ -242,8 +245,8 @@ export class Rounds {
       if (digest !== undefined) confirmedStates.spread(request.key, digest, isOnAllOwners);
       spread?.();
     };
-    // If `#workAhead` has locked the record, this write queues directly behind it, so that no other write comes
-    // between.
+    // If a worker is running the first call's function, `#workAhead` has locked the key's record for it. This write
+    // then queues directly behind that lock, so that no other write can make the worker's result outdated.
     new PutDriver(this.node.putting, { request, w, sloppy, isOneEnough, onSpread }, end).start((held) => {
       hasBegun = true;
       const applying = roundOn(held);
@@ -262,8 +265,9 @@ export class Rounds {
   }
 
   /**
-   * Has a worker run the call's function, if it is too much work for the event loop. The key's record stays locked
-   * until the worker is done or the call times out, so that the result still fits the record.
+   * Has a worker process run the call's function, if it is too much work for the event loop. The key's record stays
+   * locked until the worker is done or the call times out, so that no other write changes the versions from which the
+   * result is computed.
    */
   #workAhead(waiting: Waiting, roundOn: (held: Held) => VersionsRound, take: (ahead: Ahead) => void): void {
     const { primitives, replica } = this.node;
@@ -309,8 +313,9 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
 }
 
 /**
- * Whether all owners must be searched for an earlier attempt of the call. For an update over HTTP they always are,
- * because the search also tells them that this node is about to apply it (recent-searches.ts).
+ * Whether all owners must be asked for an earlier attempt of the call. That is so for a possible retry. It is also so
+ * for every update over HTTP that has an idempotency key, because the query also tells the owners that this attempt has
+ * begun, which a later retry must know (recent-searches.ts).
  */
 function asksOwners({ operation, judgesAttempt }: Call): boolean {
   return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);
@@ -337,8 +342,9 @@ function outcomeFor(waiting: Waiting, written: Outcome<Counted>): Outcome<WriteR
 }
 
 /**
- * The outcome of a call that its function or its check has refused. Such a refusal is final, except for `overloaded`:
- * that says nothing about an earlier attempt, which may have taken effect.
+ * The outcome of a call that was refused by its function, or by the check of its argument. Such a refusal is passed on
+ * as it is, except for `overloaded`. That code says nothing about an earlier attempt of the call, so its effect may
+ * have to be reported as unknown.
  */
 function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
   return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };

@@ -14,8 +14,9 @@ import type { FunctionParts } from "../collaborators.js";
 
 export interface Settled {
   /**
-   * The states of all members that were asked. If a retry of a settled write has run a second time, its version is in
-   * one of them. So they must be merged before the write's receipt is dropped.
+   * The key's states at all members that were asked which writes they have. The receipt of a write that every owner has
+   * may be dropped, but these states must be merged first. If a retry has applied that write a second time, its version
+   * is in one of them, and the merge needs the receipt to count it only once.
    */
   readonly states: readonly Parsed[];
   readonly writes: VersionVector;
@@ -23,8 +24,9 @@ export interface Settled {
 
 export class Settling {
   /**
-   * No owners are asked before this time, on the monotonic clock. It is set after a member has failed to reply, so that
-   * one which is silent but not yet known as down does not delay every write.
+   * Some writes first ask all owners which writes they have, in order to drop old receipts. No write does that before
+   * this time, on the monotonic clock. It is set after a member has failed to reply, so that a member which is silent
+   * but not yet known as down does not delay every write.
    */
   #asksFromMs = 0;
 
@@ -40,13 +42,15 @@ export class Settling {
     if (siblings.every(({ changes }) => receiptsIn(changes).length <= limits.receiptsBytesUsual)) return false;
     if (clock.monotonicMs() < this.#asksFromMs || !placement.all.every((owner) => membership.seemsAlive(owner)))
       return false;
-    // The result needs a reply from every member that is asked, so a single slow one would delay the write.
+    // Receipts can be dropped only after every member that is asked has replied, and the write waits for that. So do
+    // not ask while one of them is known to be slow.
     return this.#askedFor(request).every((member) => member === self || slowMembers.rankOf(member) === 0);
   }
 
   /**
-   * Asks the owners and the nearest fallbacks for their states. Calls `done` without a result if `found` has too few
-   * receipts to make that worthwhile, or if a member's state is missing.
+   * Finds out which writes of the key all owners have, so that a counter can drop the receipts of those writes. It asks
+   * the owners and the nearest fallbacks for their states. It calls `done` without a result if the key's state,
+   * `found`, has too few receipts to make that worthwhile, or if a member's state is missing.
    */
   ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
     if (found === undefined || !this.isDue(request, found.state)) return done();

@@ -1,4 +1,7 @@
-/** Turns a version that a function has returned into the order by which writes/new-version.ts creates it. */
+/**
+ * Turns a version that a function, such as a patch, has returned into a `WriteOrder`: the instructions from which
+ * writes/new-version.ts creates that version and its dot.
+ */
 import { equalBytes, Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
@@ -20,9 +23,10 @@ import type { Call } from "./call.js";
 const NOTHING = new Uint8Array();
 
 /**
- * Plans the creation of one of a function's versions. `input` is what the function was given, and `state` is the key's
- * state including the call's earlier versions. `name` is the call's operation id, if this version must record it: as
- * its own operation, or else as a receipt.
+ * A function, such as a patch, returns one or more new versions. This builds the instructions for creating one of them.
+ * `input` is what the function was given, and `state` is the key's state including the versions that the same call has
+ * created so far. `name` is the call's operation id, if this version must record it: in its field `operation`, or else
+ * as a receipt.
  */
 export function orderOf(
   { buckets, primitives, settings }: FunctionParts,
@@ -78,9 +82,9 @@ export function reviveContexts({ versions }: Made): void {
 }
 
 /**
- * The operation id for a version that a call makes from the versions `seen`. It differs for attempts that have replaced
- * different versions. With equal ids, one of the two would be dropped as a duplicate, and what it had replaced would be
- * lost.
+ * The operation id to store in the version that a call computes from the key's versions `seen`. Two attempts of the
+ * call get different ids if they have replaced different versions. With equal ids, one of their two results would be
+ * dropped as a duplicate, and the data from the versions that only it had replaced would be lost.
  */
 export function attemptOn(
   primitives: Primitives,

@@ -48,13 +48,19 @@ export interface Gathered {
   readonly searched: Searched;
 }
 
-/** A call in a key's queue, with what is kept of it if it is put off to a later round. */
+/**
+ * A call of a function that waits in its key's queue. Some functions first write a preparatory version, and then run
+ * again. `isPrepared` records that this call has done so, in case it is put off to a later round.
+ */
 export interface Pending {
   readonly call: Call;
   isPrepared: boolean;
 }
 
-/** The result of a round's first call, which a worker has computed in advance while the key's record was locked. */
+/**
+ * The result of the function of a round's first call, if that was too much work for the event loop. A worker process
+ * has computed it from `input` before the round, while the key's record was locked.
+ */
 export interface Ahead {
   readonly input: FunctionInput<unknown>;
   readonly outcome: Outcome<Made>;
@@ -67,20 +73,22 @@ const NOTHING = new Uint8Array();
  */
 const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
 /**
- * Refuses a write that builds on an earlier write which has not arrived yet. This refusal leaves no receipt, so the
- * write can be tried again.
+ * Refuses a write that its client has sent on top of its own earlier write, without waiting for the response, if that
+ * earlier write has not arrived yet. This refusal is not recorded in a receipt, so the write can be tried again under
+ * the same idempotency key.
  */
 export const NOTHING_TO_FOLLOW = fail("condition-failed", "the write that this one follows has not been stored");
 
 export class VersionsRound {
   /**
-   * The dots of the versions that updates of documents have created, for the metric of merged updates. An update that
-   * is already counted there is left out.
+   * The dots of the versions that updates of documents have created in this round. A metric counts the updates that
+   * were concurrent with another write, and these may still turn out to be (merged-updates.ts). An update that the
+   * metric has counted already is left out.
    */
   readonly updates: Dot[] = [];
   /**
-   * The receipts of the calls that have created no version. No state carries them, so the caller stores them in the
-   * journals.
+   * The receipts of this round's calls that have created no version, for example because they were refused. No state
+   * carries these receipts, so the code that runs the round stores them directly in the replicas' journals.
    */
   readonly withoutEffect: PastOperation[] = [];
   #state: KeyState;
@@ -91,11 +99,15 @@ export class VersionsRound {
   /** The record that the round would store now. Undefined while the key has no state at all. */
   #change: Change | undefined;
   /**
-   * The dot of the last version that this round has created, and the receipts of the round's replaced versions, which
-   * that last version must carry, the newest first.
+   * Each call of a round normally replaces the version of the call before it, and only the final state is stored. `dot`
+   * is that of the last version created so far. It must carry `receipts`, those of the versions that the round has
+   * replaced, the newest first, so that retries of their writes are recognized.
    */
   #last: { readonly dot: Dot; readonly receipts: readonly PastOperation[] } | undefined;
-  /** The receipts that the search has found, and those in the states that the round began with. */
+  /**
+   * The receipts among which this round looks for earlier attempts of its calls: those found in the owners' journals,
+   * and those in the states that the round began with.
+   */
   readonly #receipts: readonly PastOperation[];
   #discardings: Discarding[] | undefined;
   #mustStore = false;
@@ -153,8 +165,9 @@ export class VersionsRound {
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
     const body = ttl || hasValue ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
-    // If a document has expired since it was read, the function needs the versions of that read (`gone`). A writer over
-    // HTTP cannot send them along, but this node may still store them.
+    // If a document has expired since its writer read it, the function still needs the versions of that read, which it
+    // gets as `gone`. A writer over HTTP cannot send those versions along with its write, but this node may still store
+    // them as expired values.
     const expired = call.hasBase === true && !ttl && !hasValue ? valued(state) : undefined;
     return ok({
       argument,
@@ -177,8 +190,9 @@ export class VersionsRound {
   }
 
   /**
-   * Whether an earlier attempt of the call may still take effect, although the key's state shows none. The function is
-   * then told that it runs as a retry (I1590).
+   * Whether an earlier attempt of the call may still take effect, although the key's state shows none. The call's
+   * function is then told that it runs as a retry, because it must not refuse a write that the other attempt may yet
+   * store (I1590).
    */
   #isRetry({ operation, judgesAttempt }: Call): boolean {
     if (operation?.maybeRetry !== true) return false;
@@ -186,8 +200,9 @@ export class VersionsRound {
   }
 
   /**
-   * Applies one call to the round's state. Returns undefined if the call must wait for the next round: this round has
-   * done enough work, or a worker's result is for versions that have changed since.
+   * Applies one call's function to the key's state, as the round's earlier calls have left it. Returns undefined if the
+   * call must wait for the next round. That happens if this round has done enough work, or if a worker has computed the
+   * call's result (`ahead`) from versions that have changed since.
    */
   apply(pending: Pending, ahead?: Ahead): Outcome<Applied> | undefined {
     const { call } = pending;
@@ -207,9 +222,12 @@ export class VersionsRound {
     if (refusal !== undefined) return !made.ok && made.failure.code === refusal ? made : refusedBefore(refusal);
     if (!made.ok && isRepeat) return { ok: false, failure: { ...made.failure, effect: "unknown" } };
     if (!made.ok) {
-      // A refusal normally leaves a receipt, so that a retry is refused too. An update that has lost a race leaves
-      // none: its client runs it again under a new id, and a retry under the old id is merged on purpose (I621). But an
-      // update over HTTP may have an earlier attempt on its way, which must be refused as well.
+      // A refused call normally leaves a receipt, so that its retry is refused too. An update of a document that was
+      // refused because of a concurrent write leaves none. Its client runs it again under a new operation id. A retry
+      // under the old id, which means that the client never got the refusal, is applied and merged on purpose (I621).
+      //
+      // The exception is an update over HTTP that may be a retry. An earlier attempt may still be on its way, and must
+      // be refused as well.
       const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
       if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
@@ -254,8 +272,9 @@ export class VersionsRound {
   }
 
   /**
-   * Judges an update whose client has skipped the read (remembered.ts). Returns the response that declines it, or
-   * undefined if it may be applied.
+   * Decides about an update whose client has skipped the read, and starts from a version that it remembers
+   * (remembered.ts). Returns the response that tells the client why the update was not applied, or undefined if it may
+   * be applied.
    */
   #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
     const { identity } = this.writes.node;
@@ -263,8 +282,9 @@ export class VersionsRound {
     const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
     const declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
     if (declined === undefined) return undefined;
-    // A retry is told that its value is stale, but the first attempt may still arrive, and read from other owners. So
-    // the state that makes the value stale is stored and replicated, and that attempt will find it too.
+    // This retry tells the client that the version from which it started is outdated, so the client will run its update
+    // again. The update's first attempt must then never take effect, but it may still arrive, and read from other
+    // owners. So store and replicate the newer state. That attempt will then find it, and be declined too.
     this.#mustStore ||= input.attempt === "retry" && declined === "stale";
     return ok({
       result: NOTHING,
@@ -279,8 +299,9 @@ export class VersionsRound {
   }
 
   /**
-   * The record to store and replicate, or undefined if no call needs that. A retry needs it even without a new version,
-   * so that its first attempt is on W disks.
+   * The change of the key's record that this round must store and replicate, or undefined if no call needs one. A retry
+   * of a write that was already applied creates no version, but the state is replicated all the same, to make sure that
+   * the first attempt's write is on W disks.
    */
   change(): Change | undefined {
     const made = this.#mustStore ? this.#change : undefined;
@@ -315,8 +336,8 @@ export class VersionsRound {
   }
 
   /**
-   * For a call that builds on the earlier write `id`: the context that its client would have sent if it had waited for
-   * the response to that write (I1491).
+   * A client may send a write on top of its own earlier write, with the operation id `id`, before it has the response
+   * to that one. Returns the causal context that the client would have sent if it had waited for that response (I1491).
    */
   #followed(call: Call, id: Uint8Array): Outcome<Call["seen"]> {
     const followed = { ...call, operation: { id, check: 0n, maybeRetry: true }, receipt: undefined };
@@ -326,7 +347,8 @@ export class VersionsRound {
   }
 
   #contextOfRepeat(call: Call): CausalContext {
-    // The receipts inside counters are left out of this search. They lead to the counter's current version, whose
+    // Find the version that the call's earlier attempt has created, to build that attempt's context. Receipts inside a
+    // counter's change record are left out of this search. They lead only to the counter's current version, whose
     // context would cover later writes that the client has not seen.
     const earlier = this.#earlier({ ...call, receipt: undefined });
     const seen = call.seen?.context ?? EMPTY_CONTEXT;
@@ -340,9 +362,10 @@ export class VersionsRound {
   }
 
   /**
-   * Widens the context of a response by the tombstones that the writer had read. A write of a document does not remove
-   * a concurrent delete, which stays as a conflict. The writer has seen that delete, so its next write must be able to
-   * go on from it or to resolve it (I920).
+   * Extends the causal context in a write's response, so that it also covers the tombstones that the writer had read. A
+   * write of a document does not replace a concurrent delete, which stays as a conflict. But the writer has seen that
+   * delete. Its next write uses this context, and must be able to build on the delete or to resolve the conflict
+   * (I920).
    */
   #withSeenDeletes({ seen }: Call, context: CausalContext): CausalContext {
     let { vector } = context;
@@ -352,8 +375,9 @@ export class VersionsRound {
   }
 
   /**
-   * Whether this round may run a function with this much work, which is then added to the round's total. Work that
-   * needs a worker must have been done `ahead`, which only happens for a round's first call.
+   * Whether this round may still run a function whose estimated work is `weight`. If so, that is added to the round's
+   * total, which is limited. A function that is too much work for the event loop may run only if a worker has already
+   * computed its result (`ahead`), which happens only for a round's first call.
    */
   #takes(weight: number, ahead: Ahead | undefined): boolean {
     if (this.#weight >= limits.patchRoundBytesMax) return false;
@@ -363,8 +387,9 @@ export class VersionsRound {
   }
 
   /**
-   * Looks for an earlier attempt of the call. The receipts inside a counter's change record count too, because they
-   * also reach members whose journals have missed that write.
+   * Looks for an earlier attempt of the call among the known receipts. A counter also keeps short receipts of its
+   * increments inside its change record. Those count too, because they travel with the value, and so reach members
+   * whose journals have missed that write.
    */
   #earlier({ operation, receipt }: Call): EarlierAttempt<PastOperation> {
     if (operation === undefined) return { kind: "new" };
@@ -374,16 +399,19 @@ export class VersionsRound {
     if (earlier.kind === "done" || earlier.kind === "mismatch") return earlier;
     const counter = receipt && this.#state.siblings.find((each) => hasReceipt([each], receipt));
     if (counter === undefined) return earlier;
-    // A counter's receipt has no checksum of its write, so the call's own is assumed. But a call's very first attempt
-    // cannot have left that receipt: it gets another checksum, so that the reused id is reported as a mismatch.
+    // The call's operation id was found among the short receipts in a counter's change record. These lack the checksum
+    // by which an id that is reused for a different write is detected, so assume that it equals this call's. But if the
+    // call is marked as a first attempt, the receipt must be from a different write. Then use another checksum, so that
+    // the reuse of the id is reported.
     const check =
       isFirstAttempt(Number(operation.check)) && !operation.maybeRetry ? BigInt(ANY_ATTEMPT) : operation.check;
     return among([{ operation: { id: operation.id, check }, dot: counter.dot, stamp: counter.stamp }]);
   }
 
   /**
-   * Creates all of the function's versions, or none (I600). Returns the signed context that covers the last version,
-   * and the others that replace the same versions as it does.
+   * Creates all the versions that the call's function has returned, or none of them (I600). Returns the signed causal
+   * context for the call's response. It covers the last of those versions, and each other one that was written on top
+   * of the same earlier versions as the last.
    */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
     let state = this.#state;
@@ -395,8 +423,8 @@ export class VersionsRound {
       made.versions.some((each) => each.replaces?.vector.covers(dot) !== false),
     );
     const isBounded = made.versions.length > replaced.length;
-    // The state is encoded only from the last version with a value on. Encoding it after each of many siblings would
-    // take quadratic time.
+    // A function may return many versions, and encoding the key's state after each of them would take quadratic time.
+    // So that is skipped until the last version that has a value.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
       const name = at >= lastValue ? unwritten : undefined;
@@ -413,7 +441,8 @@ export class VersionsRound {
       if (!created.ok) return created;
       const { dot } = created.value;
       const sibling = created.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
-      // A touch, which only renews an expiry, is dropped at once if the key has a concurrent delete.
+      // The new version may be gone again already: a touch, which only renews an expiry, is dropped at once if the key
+      // has a concurrent delete.
       if (sibling === undefined) continue;
       const { stamp, replaced } = sibling;
       const most = state.siblings.length + PASSED_ON_MAX + (order.value.plan.receipt ? 1 : 0);

@@ -44,8 +44,9 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     if (attempt === "done") return ok({ versions: [] });
     const problem = versions.map(problemOf).find((each) => each !== undefined);
     if (problem !== undefined) return fail("bad-parameter", problem);
-    // A caller that expects an absent key may have read from owners that have removed its tombstone already. If this
-    // node still has the tombstone, the key is absent all the same.
+    // The caller may require the key to be absent, by passing an empty version vector as `expected`. It may have read
+    // from owners that have reaped the key's tombstone, while this node still has it. The key is absent all the same,
+    // so that counts as a match.
     const isStillGone = expected?.isEmpty === true && standing.every(({ deleted }) => deleted);
     if (expected !== undefined && expected.compare(vector) !== "equal" && !isStillGone) return CHANGED;
     const seen = keepsOthers ? EMPTY_CONTEXT : { vector, stamp: newestStamp({ siblings: standing, vector }) };
