@@ -97,8 +97,9 @@ export function serveBucketChange(
 }
 
 /**
- * Serves the paged requests that return values: a find, a scan (`client-entries`) or a range query. The parameters are
- * not validated here, because `find`, `scan` and `range` do that themselves.
+ * Serves a client's request for a page of values: a query of a secondary index (a find), a scan of a bucket
+ * (`client-entries`), or a range query. The request's parameters are not validated here, because the node's `find`,
+ * `scan` and `range` do that themselves.
  */
 export function serveItems(
   api: NodeApi,

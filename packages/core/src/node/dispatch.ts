@@ -184,8 +184,9 @@ export class Dispatcher {
     if (work === undefined) return this.#take(envelope, link, answer);
     const passed = this.#clientGate.pass(message, link);
     if ("ok" in passed) return answer(messageOf(passed));
-    // A batch would run all its writes at once, and so bypass the user's queue. The result `alone` makes the client
-    // send each write again as a request of its own, which is queued like any other.
+    // A batch of puts would run all its writes at once, and so bypass the queue that limits this user's share of the
+    // node. Respond to each with the result `alone`, which makes the client send that write again as a request of its
+    // own. Those are queued like any other.
     if (message.kind === "client-puts")
       return answer({ kind: "client-puts-said", results: message.entries.map(() => "alone"), receipts: [] });
     const late = lateFrames.answerAtArrival(message, link) ?? lateFrames.answerAfterDeletion(message, link);
@@ -279,8 +280,8 @@ export class Dispatcher {
       case "weigh":
         return rebalancing.transferService.handle(message, notes.answering(link.hello.name, answer));
       case "owners-seen":
-        // Without a request ID, this message is not a response: a new owner is reporting, unasked, that it has finished
-        // merging a partition.
+        // With a request ID, `owners-seen` is the response to a request of this node. Without one, a new owner is
+        // reporting, unasked, that it has received all data of a partition that is moving to it.
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);
         else calls.answer(requestId, message, link.hello);
         return;
@@ -367,7 +368,8 @@ export class Dispatcher {
             : ringTable(placements, membership.memberTable, environment.settings.valueBytesMax),
         );
       default:
-        // Only client requests are left here. If a member's request lacks a case above, this call does not compile.
+        // Only requests from clients reach this default case. `serveClient` accepts no other type, so this call does
+        // not compile if a message between members lacks a case above.
         return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link);
     }
   }
@@ -386,8 +388,9 @@ export class Dispatcher {
    * Whether the sender of a message was removed from the cluster, so that the message must be ignored. This is checked
    * for each message, because the connection may have been opened before the removal.
    *
-   * Some messages are accepted even from a removed member: gossip and `facts-kept`, so that it learns of its removal,
-   * and the snapshot marker of a backup (`cut`), which may precede that gossip.
+   * Some messages are accepted even from a removed member. Gossip, and the request to confirm that gossiped facts are
+   * on disk (`facts-kept`), let it learn of its removal. And during a backup, a member sends a snapshot marker (`cut`)
+   * before any other message, so also before that gossip.
    */
   #isRemoved({ name, instance }: Hello, message: Message): boolean {
     const { membership } = this.#options;

@@ -75,8 +75,9 @@ export class Lifecycle {
     parts.rebalancing.start();
     parts.ringChanged(membership.memberTable.ring);
     if (parts.ended) return;
-    // If the consensus promise that this node stored for a partition is unreadable, the node could vote against that
-    // promise. So it abstains until it has fetched the partition again from the other owners (I360).
+    // For each partition, a node stores a consensus promise: a term below which it rejects all proposals. If that
+    // record is unreadable, the node could break its promise. So it does not vote in that partition until it has
+    // fetched the partition again from the other owners (I360).
     for (const partition of parts.promises.unreadable) parts.rebalancing.transfers.resync(partition);
     parts.catchUp.begin();
     parts.boot.begin();
@@ -101,8 +102,8 @@ export class Lifecycle {
   }
 
   /**
-   * Stops the node in four stages: it waits for running requests, hands over its hints, stops the background jobs, and
-   * finally writes a record of the shutdown to disk.
+   * Stops the node in four stages. It waits for running requests, tries to deliver the hinted writes that it holds for
+   * other members, stops the background jobs, and finally writes a record of the shutdown to disk.
    */
   *stop(): Task {
     const parts = this.#parts;
@@ -116,15 +117,17 @@ export class Lifecycle {
     for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {
       const isBusy = intake.count > 0;
       if (isBusy) busyAtMs = clock.monotonicMs();
-      // Wait only briefly for transactions that are still resolving their intents. If no majority is reachable, that
-      // work would run into its timeouts and then fail anyway. Other members finish whatever is left (I374).
+      // A transaction that this node has decided may still be resolving its intents in the background. Wait only
+      // briefly for that. If no majority is reachable, the work would run into its timeouts and then fail anyway. Other
+      // members finish whatever is left (I374).
       const mayFinish = transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
       if (!(isBusy || mayFinish) || parts.failed) break;
     }
     yield* parts.handoff.finish(limits.handoffStopMs);
     parts.jobs.stop();
-    // First wait until all earlier writes are on disk or have failed. A write that fails because the disk is full makes
-    // this node retire its vector-clock actors, and the shutdown record must include that.
+    // Before building the shutdown record, wait until all earlier writes are on disk or have failed. If a write fails
+    // because the disk is full, this node may create no more dots with its current actors, and the shutdown record must
+    // tell the next start so.
     yield* wait((done) => storage.apply({}, done));
     yield* wait((done) =>
       storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())], reserve: "start" }, done),
@@ -147,8 +150,9 @@ export class Lifecycle {
     const isWriting =
       this.#parts.storage.stalledMs < limits.diskStallMs && !this.#services.admin.roomWatch.shouldStepAside;
     const build = this.#parts.order.progress();
-    // A node is not ready while it builds its sorted index, unless the build is stuck for lack of disk space. Then
-    // `isWriting` alone decides, because clients must be able to reach some member to delete keys and free space.
+    // A node is not ready while it builds its sorted index. The exception is a build that is stuck for lack of disk
+    // space: the node may then be ready, if its disk allows that otherwise (`isWriting`), because clients must be able
+    // to reach some member to delete keys and free space.
     return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
   }
 
@@ -177,8 +181,9 @@ export class Lifecycle {
   }
 
   admit(hello: Hello): string | undefined {
-    // While requests still run on a stopping node, other members may connect. A member that could not connect to ask
-    // for this node's permits would write documents without them, concurrently with those requests (I912).
+    // A stopping node refuses new connections, but not those of other members while it still runs requests. Those
+    // requests may write documents under this node's permits. A member that could not connect to ask for the permits
+    // would write the same documents without them, concurrently (I912).
     const isNeeded = hello.role === "member" && this.#services.intake.count > 0;
     if (this.#stopping && !isNeeded) return "this node is stopping";
     return this.#parts.membership.admit(hello);

@@ -153,7 +153,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     run(this.#lifecycle.stop(), done);
   }
 
-  /** Sets the function that is called at the start of every read and write from now on. Undefined removes it. */
+  /**
+   * Sets an observer that is called at the start of every read and write from now on, and that can ask for the
+   * request's trace. Passing undefined removes the observer.
+   */
   observeRequests(observer: RequestObserver | undefined): void {
     this.#intake.observer = observer;
   }
@@ -433,8 +436,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   /**
-   * Like {@link ready}, but ignores the condition of this member's own disk: the node can still coordinate requests,
-   * because the other owners can store their writes.
+   * Whether this node can coordinate requests. That is like {@link ready}, but ignores whether this node's own disk
+   * works and its sorted index is built: even if it cannot store a write, the other owners can.
    */
   canCoordinate(): boolean {
     return this.#lifecycle.canCoordinate();

@@ -42,9 +42,15 @@ export interface ChangeRules {
    * makes by itself.
    */
   readonly requester?: Requester | undefined;
-  /** Selects the members of which a majority is needed. By default, all members count. */
+  /**
+   * Selects the members that count toward the change's quorum, which is a majority of them. By default, all members
+   * count.
+   */
   readonly counts?: (name: string) => boolean;
-  /** Whether to make the change even without a majority. The response then says that it is not certain to last. */
+  /**
+   * Whether to make the change on this member even if no majority of the members responds. The requester then gets a
+   * failure with the effect `unknown`, because the change is lost if this member is lost before it has spread.
+   */
   readonly isUrgent?: boolean;
   /** Whether to exchange facts with all members that are up before the change, instead of only a majority. */
   readonly hearsAll?: boolean;
@@ -64,12 +70,15 @@ const GRACE_MS = 1_000;
  * How long to keep trying when too few members are reachable for a majority, because a connection may be just opening.
  */
 const REACH_MS = limits.redialMaxMs + 500;
-/** How long to wait for members that seem up, if they are needed for the majority. */
+/**
+ * How long an administrative change waits for members that seem up but have not responded, while it has no majority
+ * without them.
+ */
 const WAIT_MS = 8_000;
 const RETRY_MS = 50;
 /**
- * How many rounds of gossip with a member are tried without a pause. The first response often only shows which facts
- * the member lacks.
+ * The most rounds of gossip that one exchange of facts with another member tries without a pause. One round is often
+ * not enough, because the member's first response only shows which facts it lacks.
  */
 const QUICK_ATTEMPTS = 4;
 
@@ -94,36 +103,47 @@ interface Tally {
   readonly received: number;
   readonly missing: readonly string[];
   /**
-   * Set if enough members have responded, but this member could not store their facts. It gives the reason in words.
+   * Set if a majority of the members has responded, but this member's own disk could not store the facts that they
+   * sent. The text says why: the disk is full, or it hangs.
    */
   readonly ownProblem?: string;
 }
 
 interface Partner {
   /**
-   * The number of the latest `Wait` for which an exchange of facts with this member has completed. `failed` is the
-   * latest one during which the member could not be reached.
+   * Each wait for a majority (`Wait`) has a number, in the order in which the waits began. `served` is the number of
+   * the latest wait for which this node and the other member have stored each other's facts. `failed` is that of the
+   * latest wait during which the other member could not be reached.
    */
   served: number;
   failed: number;
   /**
-   * The number of the latest `Wait` for which the member has responded, whether or not its facts are on this node's
-   * disk yet. `unstored` is the latest one for which this node's disk had no room for them.
+   * The number of the latest wait for a majority (`Wait`) for which the other member has sent its facts, whether or not
+   * this node has them on disk yet. `unstored` is that of the latest wait for which this node's disk had no room for
+   * those facts.
    */
   answered: number;
   unstored: number;
-  /** The member's gossip responses in the running attempt. Undefined if no attempt is running. */
+  /**
+   * The other member's responses in the round of gossip that this node is running with it. Undefined between rounds.
+   */
   acks: Ack[] | undefined;
 }
 
 export class AdminQuorum {
   readonly #options: AdminQuorumOptions;
   readonly #waits = new Set<Wait>();
-  /** The state of the exchange with each other member, by instance ID. It is kept only while there are waits. */
+  /**
+   * How far the exchange of facts with each other member has got, by instance ID. An entry is kept only while some
+   * change or request is waiting for a majority.
+   */
   readonly #partners = new Map<number, Partner>();
   #last = 0;
   #isTicking = false;
-  /** The highest timestamp that any member has reported, ignoring those that were implausibly far in the future. */
+  /**
+   * The highest timestamp of the hybrid logical clock that any member has reported in an exchange of facts, ignoring
+   * those that were implausibly far in the future.
+   */
   newestStamp = NO_STAMP;
 
   constructor(options: AdminQuorumOptions) {
@@ -144,8 +164,8 @@ export class AdminQuorum {
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
-    // Even an urgent change fails if the problem is this member's own disk. It would only wait for that disk, while
-    // another member can make the change at once.
+    // An urgent change is made even without a majority, but not if the majority was missed because this member's own
+    // disk is full or hangs. The change would only wait for that disk, while another member can make it at once.
     if (!isMet && (!isUrgent || before.ownProblem !== undefined))
       return this.lateRefusal(rules.requester) ?? notMet(before, "none");
 
@@ -154,8 +174,9 @@ export class AdminQuorum {
     const late = this.lateRefusal(rules.requester);
     if (late !== undefined) return late;
 
-    // Run `make` as a task of its own, because a write cannot be taken back. If the disk hangs, the request fails, but
-    // `make` continues once the disk recovers.
+    // `make` writes the change to this member's disk, and that write cannot be taken back. So run it as a separate
+    // task, which is not canceled with the request: if the disk hangs, the request fails, but `make` continues once the
+    // disk recovers.
     const made = waitFor<Outcome<T>>(undefined, (done) => void scope.start(make, done));
     const outcome = yield* first(this.#untilDiskHangs(), made);
     if (!outcome.ok) return isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none");
@@ -169,9 +190,12 @@ export class AdminQuorum {
   }
 
   /**
-   * Returns a failure once this member's disk is found to hang, and otherwise waits forever. The exchange of facts
-   * before a change usually reveals a hanging disk. But a forced removal or a single-node cluster has no such exchange,
-   * and the disk may also begin to hang later.
+   * Returns a failure once this member's disk is found to hang, and otherwise waits forever. It runs while an
+   * administrative change is being written, so that the requester is not left waiting.
+   *
+   * A hanging disk is usually noticed earlier, when this member exchanges facts with a majority before the change. But
+   * a forced removal of a member or a single-node cluster has no such exchange, and the disk may also begin to hang
+   * later.
    */
   *#untilDiskHangs(): Task<Outcome<never>> {
     const { environment, storage } = this.#options;
@@ -198,8 +222,8 @@ export class AdminQuorum {
     const { membership, releases } = this.#options;
     const earlier = (): string[] =>
       membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
-    // Catch up with all members first. The facts of one that has just joined or was just upgraded may not have arrived
-    // yet.
+    // Some members seem to run an older release. Exchange facts with all members before refusing, because this node may
+    // not have heard yet which release a newly joined or newly upgraded member runs.
     if (earlier().length > 0) yield* this.reachAll();
     if (earlier().length === 0) return undefined;
     const detail = `${novelty} need every member to run release 0.4 or later; upgrade ${earlier().join(", ")}`;
@@ -229,8 +253,8 @@ export class AdminQuorum {
   }
 
   /**
-   * Starts an exchange of facts with each member that needs one, and completes the waits whose outcome is known. It
-   * repeats itself while any wait is left.
+   * Drives the pending waits for a majority (`#waits`). It starts an exchange of facts with each member that needs one,
+   * and completes each wait that has got its majority or has failed. It runs again from a timer while any wait is left.
    */
   #tick(): void {
     const { environment, membership, scope } = this.#options;
@@ -272,8 +296,9 @@ export class AdminQuorum {
       const acks = yield* this.#gossipOnce(name, partner);
       partner.failed = acks === undefined ? this.#last : 0;
       if (acks === undefined) return this.#decide();
-      // Use only the member's first digest of this node's facts. A later one may include facts that arrived after the
-      // member's fsync.
+      // The member's gossip responses include digests, which say how many of this node's facts it has. Use only the
+      // first such digest. A later one may include facts that arrived after the member's fsync, and so are not on its
+      // disk.
       const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
       const last = acks.at(-1);
       if (known !== undefined && !isAhead(own, known) && last !== undefined && isWhole(last)) break;
@@ -302,8 +327,8 @@ export class AdminQuorum {
     const acks: Ack[] = (partner.acks = []);
     const syn = facts.gossip.syn();
     const writer = new Writer(environment.primitives.text);
-    // Send an outdated heartbeat on purpose. That makes the member include its digest of this node's facts in the
-    // response.
+    // Send an outdated heartbeat for this node on purpose. The member's response then includes a digest that says which
+    // of this node's facts it has, from which `#exchange` learns whether they have all arrived.
     encodeGossip(writer, { ...syn, self: { ...syn.self, heartbeat: 0 } });
     peers.tell(name, { kind: "gossip", payload: writer.take() });
     const reply = yield* ask(peers, name, { kind: "facts-kept", deleted: [] }, WAIT_MS);
@@ -372,7 +397,8 @@ function notMet({ needed, received, missing, ownProblem }: Tally, effect: Effect
         "lost";
   if (ownProblem !== undefined) {
     const state = effect === "none" ? result : "the change applies, but is not confirmed";
-    // Use `storage-failed` even for a full disk, because that code makes clients try another member.
+    // The change has failed because this member's own disk is full or hangs. Use the code `storage-failed` in both
+    // cases, because that code makes clients try another member.
     return fail("storage-failed", `${ownProblem}: ${state}; send the change to another member`, effect);
   }
   const detail =

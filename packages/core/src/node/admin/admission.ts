@@ -80,12 +80,14 @@ export class Admission {
     const { access, identity, log } = environment;
     const { memberTable } = membership;
     const joiner = { name: join.name, instance: join.instance, token };
-    // If this node's data directory is an old copy, the new member would know only what the copy knows, and would then
-    // confirm the copy as current.
+    // Admit no node while this node's data directory may be an old copy, such as a restored snapshot. A starting node
+    // detects that by asking the other members what they remember of it. The new member would have learned everything
+    // from the copy, and so would wrongly confirm that the copy is up to date.
     if (boot.isInQuestion)
       return fail("overloaded", "this member is still asking the others whether its data directory is an old copy");
-    // With an incomplete membership log, the new member would take the missing owners for removed, and their partitions
-    // for empty.
+    // Admit no node while this member lacks a part of the log of membership events, which the new member would inherit.
+    // The new member would believe that the members missing from the log had been removed, and that their partitions
+    // have no data.
     if (memberTable.isIncomplete)
       return fail("overloaded", "this member has lost a part of the membership log, and waits for the others");
     const problem = memberProblem(join.name) ?? placingProblem(join);

@@ -28,19 +28,23 @@ export interface ApiReportsOptions extends Members {
 }
 
 /**
- * The prefix of a report topic, which a bucket's name follows. The report says how much of each of that bucket's
- * indexes the member has built.
+ * A member is asked for a report by its name (its `topic`). The report named by this prefix followed by a bucket's name
+ * says how much of each of that bucket's secondary indexes the member has built.
  */
 export const INDEXES_TOPIC = "indexes/";
 
 /**
- * The prefix of a report topic, which a bucket's name follows. The report says whether the member has tombstones or
- * expired values in that bucket, or is null while it is still counting its keys.
+ * A member is asked for a report by its name (its `topic`). The report named by this prefix followed by a bucket's name
+ * says whether the member has tombstones or expired values in that bucket. It is null while the member is still
+ * counting its keys after a start.
  */
 export const DEAD_TOPIC = "dead/";
 
 export class ApiReports implements Reports {
-  /** Produces this node's reports on the topics of its HTTP server, which sets it. The default produces none. */
+  /**
+   * Produces the reports that come from this node's HTTP server, such as statistics about its clients' requests. The
+   * server sets this function. Until then there are no such reports.
+   */
   source: ReportSource = () => undefined;
   readonly #options: ApiReportsOptions;
 

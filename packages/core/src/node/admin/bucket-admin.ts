@@ -31,8 +31,9 @@ export interface BucketAdminOptions {
 /** How long it may take to find out that a bucket has no keys. */
 const EMPTY_CHECK_MS = 5_000;
 /**
- * Buckets are deleted, and links added, only while a member's facts use at most this fraction of the space allowed for
- * them. The rest is reserved for other changes, above all the removal of a dead member.
+ * The facts that one member publishes may take up only a limited number of bytes. The member deletes a bucket or adds a
+ * link only while it uses at most this fraction of that limit. The rest is reserved for other changes, above all the
+ * removal of a dead member.
  */
 export const FULLNESS_MAX = 0.75;
 const TOO_MANY = fail(
@@ -61,8 +62,8 @@ export class BucketAdmin {
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), altered);
     if (refusal === undefined) return yield* this.apply(bucket, edit, requester);
     if (parts?.merge === undefined || parts.mode === "patch") return refusal;
-    // The bucket takes its merge rules from a linked site, so drop the declared rules. Apply the rest, because each
-    // site has its own indexes.
+    // A link forbids the change, because the bucket takes its merge rules from the other site. So ignore the merge
+    // rules that the client program has declared, and apply the rest of the change: each site may have its own indexes.
     return yield* this.#set(bucket, { ...edit, parts: { ...parts, merge: undefined } }, requester);
   }
 
@@ -100,8 +101,8 @@ export class BucketAdmin {
       const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;
       return fail("bad-parameter", detail);
     }
-    // A member that runs release 0.3 would gossip the setting, but maintain no index entries, and would close the
-    // connection of a client that sends a find (I1005).
+    // Refuse secondary indexes while any member runs release 0.3. Such a member would pass the setting on by gossip,
+    // but maintain no index entries, and would close the connection of a client that queries the index (I1005).
     return yield* quorum.releaseRefusal("indexes");
   }
 
@@ -112,8 +113,9 @@ export class BucketAdmin {
     if (gained === "") return undefined;
     const has = yield* hasKeys(lister, bucket, EMPTY_CHECK_MS);
     if (has.ok && !has.value) return undefined;
-    // Before refusing, catch up with all members, because the same change may have been made on another one meanwhile.
-    // Members that know of it no longer list keys of the old kind, which makes the check above fail.
+    // The bucket has keys, or the check for keys has failed. Before refusing, exchange facts with all members, because
+    // another member may have made the same change meanwhile. That would explain a failed check: a member that knows
+    // the bucket to be strongly consistent or ordered no longer lists it as a plain bucket.
     yield* quorum.reachAll();
     if (kindGained(buckets.config(bucket), change) === "") return undefined;
     const detail = `only an empty bucket can become ${gained}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
@@ -149,7 +151,10 @@ export class BucketAdmin {
     return yield* this.remove(bucket, NO_STAMP, requester);
   }
 
-  /** Like {@link delete}, but also for the buckets of tables. The deletion gets a timestamp above `floor`. */
+  /**
+   * Deletes a bucket like {@link delete}, but also accepts a bucket that stores a table of the DynamoDB API. The
+   * deletion hides everything with an earlier timestamp than its own, which is chosen to be above `floor`.
+   */
   *remove(bucket: string, floor: Stamp, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets, afterDeletion } = this.#options;
     // Ask all members first, because the deletion's timestamp must exceed those of all their writes, even where a clock

@@ -1,7 +1,10 @@
 /**
- * Finds the keys of ordered buckets that have the most items on this node, for the risk report (I405). The node's
- * counters know how many items each *group* has: the keys whose hashes share their first 16 bits. The sorted index then
- * tells to which keys those items belong.
+ * Finds the keys of ordered buckets that have the most items on this node, for the operator's report of risks (`GET
+ * /v1/risk`, I405).
+ *
+ * The node does not count the items of each key, only those of each *hash group*: the keys whose hashes share their
+ * first 16 bits. So this takes the groups with the most items, and reads the sorted index to find out to which keys
+ * those items belong.
  */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, isOrderedKind, namesOf, sortStartOf } from "../../base/key-id.js";
@@ -26,16 +29,20 @@ export interface CollectionsOptions {
 
 const ENTRIES_AT_ONCE = 1_024;
 /**
- * Counting a key's items stops at this number. The keys that reach it are each credited with an equal share of the
- * items in their hash group that were not counted.
+ * The most items of one key that are counted in the sorted index. The size of a larger key is estimated from a counter
+ * that the node keeps for all keys with the same first 16 bits of the hash: the keys that have reached this limit share
+ * the uncounted rest of that total equally.
  */
 const COUNTED_MAX = 4_096;
-/** The items of a hash group are counted again only when their total has changed by at least this fraction. */
+/**
+ * The number of items of each key is cached, for groups of keys whose hashes share their first 16 bits. A group's keys
+ * are counted again only when its total number of items has changed by at least this fraction.
+ */
 const CHANGE_MIN = 1 / 256;
 
 /**
- * The cached result for one hash group, the keys whose hashes share their first 16 bits: its total number of `items`,
- * and how many each key has.
+ * The cached sizes of the keys whose hashes share their first 16 bits. `items` is how many items those keys have
+ * together, and `collections` says how many each key has.
  */
 interface Group {
   readonly items: number;
@@ -52,8 +59,8 @@ interface Tally {
 export class Collections {
   readonly #options: CollectionsOptions;
   /**
-   * The results of the last call, keyed by the first hash of each hash group. They are cached because the console asks
-   * every few seconds.
+   * The key sizes that the last call of `largest` found, for each group of keys whose hashes share their first 16 bits,
+   * keyed by the group's lowest hash. They are cached because the console asks for the largest keys every few seconds.
    */
   #groups = new Map<bigint, Group>();
 
@@ -80,8 +87,10 @@ export class Collections {
   }
 
   /**
-   * Turns the counts from the sorted index into the size of each key. `total` is the number of live items in the keys'
-   * hash group. The index may still list deleted or expired items, so no key is credited with more than that.
+   * Estimates the number of items of each key, from `tallies`, its entries as counted in the sorted index. `total` is
+   * the number of live items that all these keys have together. Keys whose counting was stopped early share the
+   * uncounted rest of that total. The index may still list deleted or expired items, so no key is credited with more
+   * than `total`.
    */
   #sizes(tallies: readonly Tally[], total: number): CollectionSize[] {
     const uncounted = Math.max(0, total - tallies.reduce((sum, { items }) => sum + items, 0));

@@ -110,15 +110,16 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     explainer: new Explainer({ ...node, fallbacksOf }),
     valueHistory: new MembersHistory(node),
     /**
-     * Runs `make` as an administrative change on a majority of the members. The handshake of a link uses it to change
-     * the link's facts.
+     * Runs `make`, which publishes facts, as an administrative change: `reply` is called once a majority of the members
+     * has those facts, or that has failed. A link to another site uses this to change its own facts while the two sites
+     * connect.
      */
     onQuorum<T>(make: (done: Reply<T>) => void, reply: Reply<T>): void {
       requests.run(quorum.change<T>(waitFor("the change of a link", make)), reply, "unknown");
     },
     /**
-     * Creates the administration of links to other sites. It is a separate step because the links are created after
-     * these parts: they make administrative changes themselves.
+     * Creates the operator's functions for links to other sites. This is a separate step because of a circular
+     * dependency: those functions need the objects that run the links, which in turn need `onQuorum` from here.
      */
     administerLinks({ links, linked, reports, positions }: LinkingParts): LinkAdmin {
       riskReport.links = () => links.list();

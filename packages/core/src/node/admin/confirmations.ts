@@ -39,9 +39,10 @@ export class Confirmations {
   }
 
   /**
-   * Whether this member may have missed changes, because it is still catching up or sees no majority. It is for
-   * decisions that cannot wait for an exchange of facts. After a network partition, it stays false until the silence of
-   * the others is detected.
+   * Whether this member may have missed administrative changes, such as a new table or token, because it is still
+   * catching up after a start or a pause, or sees no majority of the members. This is a guess, for decisions that
+   * cannot wait until a majority has been asked. When a network partition isolates this member, the result stays false
+   * until the failure detector notices it.
    */
   seemsCutOff(): boolean {
     const { catchUp, membership } = this.#options;

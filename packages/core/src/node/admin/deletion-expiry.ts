@@ -25,7 +25,10 @@ type Deletions = ReadonlyMap<string, Stamp>;
 const ASKED_MAX = 4_096;
 
 export class DeletionExpiry {
-  /** The deletions that all members have carried out, and that are withdrawn soon. */
+  /**
+   * The bucket deletions, with their timestamps, for which all members have removed the bucket's records. The gossiped
+   * facts that announce these deletions are about to be withdrawn.
+   */
   readonly #finished = new Map<string, Stamp>();
 
   constructor(private readonly options: DeletionExpiryOptions) {}
@@ -72,9 +75,13 @@ export class DeletionExpiry {
   }
 
   /**
-   * Withdraws the facts of deletions that all members have carried out. Old states of a bucket may still be in messages
-   * in transit, so this first waits until those have expired. It also requires that every member's clock has passed the
-   * deletion's timestamp, because without the fact, only the clock gives new writes a later one.
+   * Withdraws the gossiped facts that announce these bucket deletions, after all members have removed the buckets'
+   * records.
+   *
+   * Such a fact hides every state of the bucket from before the deletion. Messages in transit may still carry such
+   * states, so this first waits until those messages have expired. It also requires that every member's clock has
+   * passed the deletion's timestamp, because without the fact, nothing else gives new writes a later timestamp than the
+   * deletion.
    */
   *#withdraw(deletions: Deletions): Task {
     const { environment, buckets } = this.options;

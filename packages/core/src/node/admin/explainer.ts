@@ -32,7 +32,10 @@ export interface ExplainerOptions {
   readonly fence: Fence;
   readonly states: States;
   readonly replicaService: ReplicaService;
-  /** The members that serve as fallbacks for the partition, in their order, without this node. */
+  /**
+   * The members that serve as fallbacks for the partition, in the order in which a write would try them. This node is
+   * left out.
+   */
   readonly fallbacksOf: (partition: number) => readonly string[];
 }
 
@@ -58,8 +61,8 @@ export class Explainer {
         // Registers have no fallbacks.
         this.#ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, deadlineAtMs),
       ]);
-      // An owner refuses if it has a different assignment for the partition. Once both nodes have the same one, all
-      // owners are asked again.
+      // An owner refuses the request if its assignment for the partition differs from this node's. In that case the two
+      // nodes adopt the newer assignment, and the loop asks all owners again.
       const isLevel = yield* waitFor<boolean>("the key's current owners", (done) =>
         fence.reconcileFirst(partition, owners, done),
       );

@@ -13,7 +13,8 @@ export const JOBS_TOPIC = "jobs";
 
 export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutMs: number): Task<Outcome<JobsView>> {
   const { self } = members.environment;
-  // Take this node's view before the task waits, so that the report does not list its own wait.
+  // List this node's own jobs before asking the other members. This request runs in a job too, and would otherwise show
+  // up in its own report as waiting for them.
   const own = members.jobs.view();
   const others = reachable(members).filter((name) => name !== self);
   const replies = yield* askMembers(members, others, { kind: "report", topic: JOBS_TOPIC }, timeoutMs, () => {});

@@ -112,8 +112,9 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /**
-   * Tries the other site's addresses one after another, and returns its greeting, which says which buckets it offers.
-   * If no address responds, this returns the first failure of the last round.
+   * Connects to the other site's addresses one after another, and returns the first greeting that it gets: the message
+   * in which that site says who it is, and which buckets it offers for the link. If an address is offline, all
+   * addresses are tried again, a few times. If none succeeds, this returns the first failure of the last such round.
    */
   *#probe(name: string, target: Parameters<Links["probe"]>[0]): Task<Outcome<Greeting>> {
     const { clock, identity } = this.options.environment;
@@ -138,8 +139,9 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /**
-   * Adds or renews a link on the site that connects. Its `terms` are published after all its other facts, because the
-   * link exists as soon as they do.
+   * Adds or renews a link, at the site that opens the connections. A link consists of several facts. The one with its
+   * name, buckets, address and token (`terms`) is published last, because members regard the link as existing as soon
+   * as they have that fact.
    */
   *#add(
     id: string,
@@ -168,13 +170,13 @@ export class LinkAdmin implements LinkAdminApi {
       ...(merge === true && { mergeAt: tokenAt }),
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
-    // Publish the terms even if they are unchanged when the link is blocked, because that ends the long pause which
-    // follows refused connections.
+    // A link that is `blocked`, for example because its connections were refused, pauses for a long time before it
+    // tries again. Publishing its settings (`terms`) ends that pause, so do it even if they are unchanged.
     const hasNewTerms =
       !known || !this.#callsAs(known, order) || merge === true || reports.view(known).state === "blocked";
     let made: Outcome<true> = ok(true);
-    // Take over the other site's bucket settings here only if the link has never connected. Otherwise its next
-    // handshake does that, after checking that the other site is still the same cluster.
+    // Copy the other site's bucket settings to this site now only if the link has never connected. Otherwise leave that
+    // to the link's next handshake, which first checks that the other site is still the same cluster.
     if (greeting && !known?.pairing) made = yield* adoption.adopt({ ...known, id, terms }, greeting);
     if (made.ok && (known?.ca ?? "") !== ca)
       made = yield* wait<Outcome<true>>((done) => linkFacts.publish(id, "ca", ca, done));
@@ -247,7 +249,8 @@ export class LinkAdmin implements LinkAdminApi {
   *#end(link: SiteLink): Task<Outcome<true>> {
     const { linkFacts, positions } = this.options;
     const kept = yield* wait<Outcome<true>>((done) => linkFacts.publish(link.id, "removed", true, done));
-    // Facts cannot be removed, but the largest one, the CA certificates, can be emptied.
+    // The facts of a removed link cannot be deleted. To save space, overwrite the largest one, which holds the
+    // certificates of the certificate authority, with an empty text.
     if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
     if (kept.ok && link.pairing) positions.forget(link);
     return kept;
@@ -301,8 +304,8 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /**
-   * The links with this name, with the one that is in effect first. There can be several if a member lost contact with
-   * the majority while it was creating one.
+   * Returns the links that have this name, beginning with the link that is in effect. Several links can share a name if
+   * a member lost contact with the majority while it was creating one.
    */
   #named(name: string): SiteLink[] {
     const all = this.options.linkFacts.all().filter(({ terms }) => terms.name === name);

@@ -93,8 +93,9 @@ export class LinkChecks {
       return (calls ? widerProblem(bucket, link.terms, wanted) : widerProblem(bucket, wanted, link.terms)) ?? [];
     });
     if (wider !== undefined) return refused(wider);
-    // Without `merge`, the connecting site's bucket must be unused. A bucket with keys, or with other links, may hold
-    // values that the other site has deleted and whose tombstones it has removed, and those would come back (I649).
+    // At the site that opens the connections, the bucket must have no keys and no other links, unless the operator has
+    // asked to merge the data of both sites (`merge`). Such a bucket may hold values that the other site has deleted,
+    // and whose tombstones that site has already removed. The link would bring those values back (I649).
     const mustBeUnused = calls && !merge;
     const mayBeTable = links.length === 0 && this.#namesTable(bucket);
     if (mustBeUnused && links.length > 0) return used(bucket, "is linked", wanted);
@@ -107,12 +108,14 @@ export class LinkChecks {
   }
 
   /**
-   * Whether any member has tombstones or expired values in the bucket, which rules out a read-only link. A tombstone
-   * left from an earlier copy would hide the other site's value here, and could never be sent there to delete it.
+   * Whether any member has tombstones or expired values in the bucket. If so, the bucket cannot become the receiving
+   * end of a read-only link. A tombstone that is left from the bucket's earlier contents would hide the other site's
+   * value at this site. A read-only link sends nothing back, so the two sites would differ permanently.
    */
   *#hasDead(bucket: string): Task<boolean> {
     const { environment, buckets, apiReports } = this.options;
-    // The bucket was just deleted. Its tombstones go with it, and the link waits until that deletion is complete.
+    // A bucket that was just deleted counts as having no tombstones. They are removed with the bucket's other records,
+    // and the new link waits until that is complete.
     if (buckets.deletedAt(bucket) !== NO_STAMP) return false;
     for (let attempt = 1; ; attempt++) {
       const reports = [...(yield* apiReports.gather(DEAD_TOPIC + bucket, limits.requestTimeoutMs)).values()];

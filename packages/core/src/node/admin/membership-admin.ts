@@ -28,8 +28,8 @@ const WEIGH_MS = 10_000;
 /** The estimated duration of a membership change that moves no data. */
 const PHASES_MS = 1_000;
 /**
- * After a leave is canceled, how long to wait for all members to agree on the ring, which shows that the member has not
- * already left. `STAY_LOOK_MS` is the interval between checks.
+ * When an operator cancels a member's leave, that member may have left already. All members agreeing on the ring shows
+ * that it has not. This is how long to wait for that agreement, and `STAY_LOOK_MS` is the interval between checks.
  */
 const STAY_MS = 3_000;
 const STAY_LOOK_MS = 50;
@@ -93,8 +93,9 @@ export class MembershipAdmin {
     const { clock } = environment;
     const outcome = yield* quorum.change(this.#cancelLeave(name, requester), { requester });
     if (!outcome.ok) return outcome;
-    // A leaving member that had no data left may have removed itself at the same moment. Its ring then differs from
-    // this node's, so wait until all members agree on the ring.
+    // The cancellation may have come too late: a leaving member that had handed over all its data may have removed
+    // itself at the same moment. Its ring would then differ from this node's. So report success only once all members
+    // agree on the ring, or the wait is over.
     const untilMs = clock.monotonicMs() + STAY_MS;
     while (membership.memberTable.isMember(name)) {
       if (membership.allKnowRing() || clock.monotonicMs() >= untilMs) return outcome;
@@ -171,8 +172,8 @@ export class MembershipAdmin {
     const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost, unknown);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    // Also treat the members that did not respond (`unknown`) as down, because one that has just died does not seem
-    // down yet.
+    // Find the members that the change would have to wait for, because they are down. Include those that did not report
+    // their data sizes (`unknown`), because the failure detector does not yet suspect a member that has just died.
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
     const losesWrites = lost !== undefined && this.#losesWrites(lost, [], emptied);
     const warnings = this.#warnings(change, moves);
@@ -198,8 +199,10 @@ export class MembershipAdmin {
   }
 
   /**
-   * Whether removing the member `name` could lose acknowledged writes in strongly consistent buckets. That is so if,
-   * with it, a majority of some partition's owners would be removed, in `alsoGone`, or without their data (I363).
+   * Whether removing the member `name` could lose acknowledged writes in strongly consistent buckets. Such a write is
+   * on a majority of its partition's owners. So it may be lost if, in some partition of `name`, a majority of the
+   * owners is gone. An owner counts as gone if it is `name`, was removed earlier, is listed in `alsoGone`, or has lost
+   * its data for that partition (I363).
    */
   #losesWrites(name: string, alsoGone: readonly string[], emptied: Emptied): boolean {
     const { environment, membership, placements, buckets } = this.#options;

@@ -26,8 +26,9 @@ export interface OverviewOptions extends Members {
 const COUNT_POLL_MS = 20;
 const COUNT_WAIT_MS = 1_000;
 /**
- * The risk report says how many conflicts do not merge automatically only if there are at most this many conflicts.
- * Finding that out means merging each key, and monitoring systems request the report all day.
+ * The operator's report of risks (`GET /v1/risk`) says how many keys with concurrent versions do not merge
+ * automatically. It leaves that figure out if more than this many keys have concurrent versions, because computing it
+ * means merging each of them, and monitoring systems request the report all day.
  */
 const SORTED_MAX = 500;
 
@@ -51,8 +52,8 @@ export class Overview {
     const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
     for (const [member, inventory] of replies) {
       if (inventory.kind !== "inventoried") continue;
-      // Ignore the numbers of a member that is still counting its keys, because they would lower the total. Its bucket
-      // names are still used.
+      // After a start, a member needs time to count its keys. Ignore its partial counts, which would lower the total,
+      // unless no member has finished counting. The names of its buckets are used in any case.
       const isUsed = !hasWhole || !inventory.isPartial;
       if (isUsed) answered.add(member);
       for (const { name, keys } of inventory.buckets)
@@ -91,8 +92,9 @@ export class Overview {
     const request = conflictRequest(primitives, query, clock.wallMs());
     if (request === undefined)
       return fail("bad-parameter", "the cursor is not one that a list of conflicts gave; start again without it");
-    // If this node is still counting its keys, the others may have started at the same time. Only their responses to
-    // `inventory` reveal whether they are still counting too.
+    // A member that is still counting its keys after a start does not know all its conflicts yet. If this node is in
+    // that state, the others may have started at the same time. Their pages of conflicts would not say so, so ask for
+    // their key counts (`inventory`) too, which do.
     const isCounting = this.#options.replicaService.isCounting();
     const stepMs = isCounting ? timeoutMs / 2 : timeoutMs;
     const areCounting = isCounting && this.#isPartial(yield* this.#askInventories(stepMs), "inventoried");

@@ -59,7 +59,10 @@ export interface RiskReportOptions extends Members {
 export class RiskReport {
   readonly #options: RiskReportOptions;
   readonly #startedAtMs: number;
-  /** Returns the state of this cluster's links to other sites. It is set later, when the links are created. */
+  /**
+   * Returns the state of this cluster's links to other sites, for the report. The links are created after this object,
+   * so this function is assigned later.
+   */
   links: () => readonly LinkRisk[] = () => [];
 
   constructor(options: RiskReportOptions) {
@@ -67,7 +70,10 @@ export class RiskReport {
     this.#startedAtMs = options.environment.clock.monotonicMs();
   }
 
-  /** Responds with this member's own part of the risk report. */
+  /**
+   * Responds with what this member contributes to the operator's report of data at risk (`GET /v1/risk`): for example
+   * its undelivered hints, its damaged records, and its keys with the most items.
+   */
   own(answer: (said: Message) => void): void {
     const { scope, collections } = this.#options;
     scope.start(collections.largest(), (largest) => answer({ ...this.#known(), collections: largest }));
@@ -83,8 +89,9 @@ export class RiskReport {
       kind: "risk-said",
       upMs: wholeMs(nowMs - this.#startedAtMs),
       filling: partitions.filter((partition) => placements.isSyncing(partition)),
-      // If this data directory may be an old copy, report all its partitions as having lost their votes. The removal of
-      // a member is decided from this list, and cannot be undone.
+      // `emptied` lists the partitions in which this member may have lost writes that it voted for. While its data
+      // directory may be an old copy, list all its partitions, to be safe. This list decides whether removing another
+      // member would lose acknowledged writes, and a removal cannot be undone.
       emptied: partitions.filter((partition) =>
         placements.isFolderInQuestion ? placements.isOwner(partition) : placements.isEmptied(partition),
       ),

@@ -25,8 +25,8 @@ export class RoomWatch {
    */
   get shouldStepAside(): boolean {
     const { storage } = this.options;
-    // A member whose disk had no room even to record its start does not connect to the others, so it has no quorum even
-    // for reads.
+    // If the disk had no room even to record that this member has started, the member does not connect to the others.
+    // It then cannot serve even reads, so it reports that it is not ready, however full the other disks are.
     if (storage.isStartUnrecorded && allNames(this.options).length > 1) return true;
     return storage.isFull && !this.#isShortEverywhere;
   }
@@ -39,7 +39,8 @@ export class RoomWatch {
     storage.look();
     for (;;) {
       if (!storage.isFull) yield* refused.wait(IDLE);
-      // Continue from a timer, because the store is still inside the call that reports the refused write.
+      // The store calls `onFull`, which wakes this task, in the middle of refusing a write. Continue from a timer, so
+      // that the store can finish that first.
       yield* sleep(environment.clock, 0, IDLE);
       while (storage.isFull) {
         this.#isShortEverywhere = !(yield* this.#haveOthersRoom());

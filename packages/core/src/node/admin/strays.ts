@@ -24,7 +24,10 @@ const LOGGED_MAX = 1_000;
 
 export class Strays {
   readonly #options: StraysOptions;
-  /** How many stray keys each bucket had when they were last counted. */
+  /**
+   * For each bucket, the last count of its stray keys: those that were written before the writer knew the bucket to be
+   * strongly consistent or ordered, and that no read finds. They are logged when the count grows.
+   */
   readonly #logged = new Map<string, number>();
 
   constructor(options: StraysOptions) {
@@ -32,8 +35,9 @@ export class Strays {
   }
 
   /**
-   * Counts the stray keys (those with an ID of the wrong kind for their bucket) in each bucket, and logs their names if
-   * the number has grown.
+   * Counts this node's stray keys in each bucket, and logs their names if the number has grown. A key's ID encodes
+   * whether its bucket is strongly consistent and whether it is ordered. In a stray key that contradicts the bucket's
+   * settings, so no read finds the key.
    */
   count(): RiskSaid["strays"] {
     const { buckets, stats, scope } = this.#options;

@@ -112,11 +112,11 @@ export type BucketEdit = BucketChange & { readonly parts?: SettingParts | undefi
  */
 export interface SettingParts {
   /**
-   * How the listed rules and indexes are applied:
+   * How the merge rules in `merge` and the indexes in `indexes` are applied to the bucket's settings:
    *
-   * - `add`: only those are set that the bucket does not have yet.
-   * - `restore`: like `add`, but only those are set that the bucket lost when it was deleted.
-   * - `patch`: they are applied to the bucket's settings as a JSON Merge Patch.
+   * - `add`: a rule or an index is set only if the bucket has none yet for that path or name.
+   * - `restore`: like `add`, but a rule or an index is set only if the bucket lost it by being deleted.
+   * - `patch`: they are applied as a JSON Merge Patch, so they can also replace or remove existing ones.
    */
   readonly mode: "add" | "restore" | "patch";
   readonly merge?: Readonly<Record<string, unknown>> | undefined;
@@ -144,7 +144,7 @@ export interface Reports {
  * the other fields, such as the dot, are those of the write that discarded it.
  */
 export interface PastVersion extends Sibling {
-  /** Identifies this entry within the key's history. */
+  /** A name that distinguishes this overwritten or discarded value from the others in the key's history. */
   readonly name: string;
   readonly discard?: Discard & { readonly byStamp: Stamp; readonly by: string | undefined };
 }

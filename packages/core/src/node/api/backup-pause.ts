@@ -5,8 +5,9 @@
 import type { Failure } from "../../base/failure.js";
 
 /**
- * Work that must wait during a backup's pause. It must call `ended` once the writes that it sent have received their
- * responses.
+ * A write, or a group of writes, that must not begin while a cluster backup has paused this node, such as the commit of
+ * a transaction. The function must call `ended` once its writes have received their responses, because a new pause
+ * waits for that.
  */
 export type PausableStep = (ended: () => void) => void;
 
@@ -16,7 +17,10 @@ export type PausableStep = (ended: () => void) => void;
  */
 export interface Patience {
   readonly untilMs: number;
-  /** Called instead of the step if the pause lasts beyond `untilMs`. */
+  /**
+   * Called if the backup's pause lasts beyond `untilMs`. The write that was waiting for the pause to end then never
+   * runs.
+   */
   readonly giveUp: (failure: Failure) => void;
 }
 

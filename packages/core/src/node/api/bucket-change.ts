@@ -73,8 +73,9 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
 }
 
 /**
- * Validates a client's change of settings like {@link bucketChangeProblem}, including its `parts`. A client uses those
- * to declare merge rules and indexes, so only the modes `add` and `restore` are allowed.
+ * Says what is wrong with a client's change of bucket settings, like {@link bucketChangeProblem}, but also checks its
+ * `parts`: the individual merge rules and indexes that a client program declares. A declaration must not replace or
+ * remove existing ones, so only the modes `add` and `restore` are allowed.
  */
 export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number): string | undefined {
   if (parts === undefined) return bucketChangeProblem(change, n);
@@ -93,8 +94,9 @@ export function consistentProblem(bucket: string, config: BucketConfig, change: 
   const why = obstaclesOf({ ...config, ...Object.fromEntries(named) })[0]?.why;
   const resets = obstaclesOf(config).map(({ reset }) => reset);
   if (why === undefined || resets.length === 0) return why;
-  // Suggest a single command that both resets the settings and converts the bucket. If the bucket has keys, that
-  // command is refused as a whole, and the bucket keeps its settings.
+  // Some of the bucket's current settings are not allowed in a strongly consistent bucket. Suggest a single command
+  // that both resets them and makes the bucket strongly consistent. With two commands, a bucket that has keys would
+  // lose its settings to the first, and then be refused by the second.
   const options = ["--consistent", ...resets];
   if (change.ordered === true) options.push("--ordered");
   if (change.ttl !== undefined) options.push(`--ttl ${change.ttl ?? "none"}`);

@@ -22,8 +22,8 @@ export interface ConsensusStats {
   /** Reads that had to go to the proposer, because the owners' responses did not show which state is chosen. */
   writeBacks: number;
   /**
-   * Retries that got the first attempt's result from a receipt. `unsettled` counts the retries that failed with
-   * `outcome-unknown`, because their receipt may have been dropped.
+   * Retries that were recognized by the first attempt's receipt, and got that attempt's result. `unsettled` counts the
+   * retries that failed with `outcome-unknown`: no receipt was found, but one may have been dropped from the journal.
    */
   repeats: number;
   unsettled: number;

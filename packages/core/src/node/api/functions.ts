@@ -15,7 +15,10 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 export type KeyFunction = RegisterFunction<unknown> | VersionsFunction<unknown>;
 
-/** An {@link Operation} on an eventually consistent key. */
+/**
+ * One call of a read-modify-write function, with its argument, on an eventually consistent key. It is the counterpart
+ * of {@link Operation}, which runs on a strongly consistent key.
+ */
 export interface VersionsOperation<Argument = unknown> extends Omit<Operation<Argument>, "function"> {
   readonly function: VersionsFunction<Argument>;
   /**
@@ -54,19 +57,23 @@ export interface FunctionTransaction<Argument> {
    * attempt passes this same object to the same node.
    */
   readonly token: string | undefined;
-  /** A hash of the request. A different request with the same token fails with `idempotency-mismatch`. */
+  /**
+   * A hash of the client's request. If a request with a different hash reuses the idempotency key (`token`), it fails
+   * with `idempotency-mismatch`.
+   */
   readonly request: bigint;
   readonly function: RegisterFunction<Argument>;
   readonly steps: readonly { readonly id: Uint8Array; readonly argument: Argument }[];
   /**
-   * Encodes the transaction's response from the result or refusal of each step. The response is stored, and retries get
-   * it too. The transaction commits if all steps have a result. An outcome is undefined if that step was abandoned
-   * because another step had refused.
+   * Encodes the transaction's response from `outcomes`, which has the function's result or refusal for each key. An
+   * outcome is undefined if that key was abandoned because the function had refused at another key. The transaction
+   * commits if every key has a result. The response is stored, so that retries get it too.
    */
   answerOf(outcomes: readonly (Outcome<Uint8Array> | undefined)[]): Uint8Array;
   /**
-   * Whether a stored response is a refusal that an earlier call with the same token received, and that does not apply
-   * to this request. If so, the transaction runs again.
+   * A request normally gets the response that is stored under its idempotency key (`token`). This says whether that
+   * response, `answer`, is a refusal that an earlier call received, and that does not apply to this request. If so, the
+   * transaction runs again.
    */
   isOutdated(answer: Uint8Array): boolean;
 }
@@ -78,7 +85,8 @@ export interface Functions {
    */
   earliestMs(): number;
   /**
-   * Returns the idempotency key for one request of an SDK's call. `id` must be a hash of everything that the call does.
+   * Returns the idempotency key for a request to the DynamoDB API. An AWS SDK sends each call with an invocation ID,
+   * which its retries repeat. `id` identifies the call, and must be a hash of everything that the call does.
    *
    * Set `isNewCall` if the request is not a retry, but other calls may have used the same `id`, as when a test has
    * fixed the SDK's invocation IDs. The request is then not mistaken for a retry of those calls (I611).

@@ -22,7 +22,7 @@ export interface Identity {
   readonly replicas: number;
 }
 
-/** A new instance id: 48 random bits, but never 0. */
+/** Generates the instance ID for a new member: 48 random bits, but never 0. */
 export function drawInstance(entropy: (count: number) => Uint8Array): number {
   return entropy(6).reduce((number, byte) => number * 256 + byte, 0) || 1;
 }

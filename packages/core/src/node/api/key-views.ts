@@ -20,7 +20,7 @@ export interface ReplicaView {
 }
 
 export interface RegisterView {
-  /** The ETag of the value. */
+  /** The version of the register's value, which clients see as its ETag. */
   readonly version: string;
   /**
    * The ballot of the proposal that produced this state, in the same format as `version`. When two states meet, the one
@@ -74,7 +74,7 @@ export interface ConflictPage {
   readonly conflicts: readonly {
     readonly bucket: string;
     readonly key: string;
-    /** The item's sort key, if the bucket is ordered. */
+    /** The sort key of the item that has the conflict, if the bucket is ordered. */
     readonly sort?: string | undefined;
     readonly siblings: number;
     /** When the conflict arose, in milliseconds since the epoch. */
@@ -110,8 +110,9 @@ export interface ConflictViews extends ConflictPage {
   /** Set if the query has the filter `merges`: the number of keys that this filter has left out. */
   readonly others?: number;
   /**
-   * Set if the query has the filter `merges`: the number of keys for which no owner has checked yet whether their
-   * versions merge. They count neither in `total` nor in `others`.
+   * Set if the query has the filter `merges`, which selects keys by whether their concurrent versions merge
+   * automatically. It is the number of keys for which no owner has checked that yet. They count neither as matches
+   * (`total`) nor as left out by the filter (`others`).
    */
   readonly unchecked?: number;
   /** Set if too few members responded, so that there may be more conflicts. */
@@ -127,8 +128,8 @@ export interface ConflictQuery {
   /** Whether to include keys that have only one value, but also a tombstone from a concurrent delete. */
   readonly deletes?: boolean;
   /**
-   * If true, lists only keys whose versions merge automatically. If false, lists only keys with a conflict that someone
-   * must resolve.
+   * If true, lists only keys whose concurrent versions merge automatically. If false, lists only keys with a conflict
+   * that someone must resolve. By default, both are listed.
    */
   readonly merges?: boolean;
   /** Lists only conflicts that are at least this many milliseconds old. */

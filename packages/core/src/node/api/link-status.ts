@@ -29,7 +29,10 @@ export interface LinkStatus {
   readonly lastContactAt: number | null;
   /** Every write that either site acknowledged before this time is now on both sites. */
   readonly syncedAt: number | null;
-  /** The seconds since `syncedAt`. If the link was never in sync, the seconds since it got its token. */
+  /**
+   * The replication lag in seconds: the time since `syncedAt`, before which all writes are on both sites. If the link
+   * was never in sync, it is the time since the link was given the token that authenticates its connections.
+   */
   readonly lagSeconds: number;
   /** The first few of the `failedCount` keys that could not be replicated. The link keeps retrying them. */
   readonly failedKeys: readonly {

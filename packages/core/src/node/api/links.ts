@@ -73,21 +73,28 @@ export interface LinkOrder extends GivenNarrowing {
    * site is asked for the buckets, and for the link's key prefix and read-only flag.
    */
   readonly buckets?: readonly string[] | undefined;
-  /** A permission check: returns why the caller may not link these buckets, or undefined if it may. */
+  /**
+   * A permission check: returns why the user who adds the link may not replicate these buckets, or undefined if the
+   * user may.
+   */
   readonly forbids?: (buckets: readonly string[]) => string | undefined;
 }
 
 /**
- * A request to add a link, which a program repeats each time it starts. Its address `to` has been validated, and its
- * `buckets` are sorted.
+ * A request to add a link, as an application makes it at each of its starts, so that the link usually exists already.
+ * The other site's address (`to`) has been validated, and `buckets` is sorted.
  */
 export interface StandingOrder extends LinkOrder {
   readonly buckets: readonly string[];
 }
 
 /**
- * What a request to add a link would change: nothing, renew an existing link, or create a new one. `merging` means a
- * new link for buckets that are already in use.
+ * What a request to add a link would do:
+ *
+ * - `none`: nothing, because the link exists as requested.
+ * - `renewal`: update the existing link of that name.
+ * - `new`: create a link.
+ * - `merging`: create a link for buckets that are already in use, so that the data of both sites is merged.
  */
 export type LinkChange = "none" | "renewal" | "new" | "merging";
 

@@ -91,9 +91,10 @@ export interface IndexQuery extends PageQuery, Bounds {
    */
   readonly key?: string | undefined;
   /**
-   * For background work that every member does: looks for matches only in this node's own index. `first` restricts them
-   * to the partitions whose first live owner is this node, and `others` to the remaining ones. If the index has no
-   * match, the query reads no record and sends no message.
+   * Makes the query look for matches only in this node's own index, for background work that every member does on its
+   * own part of the data. `first` restricts the matches to the partitions whose first live owner is this node, and
+   * `others` to this node's remaining partitions. If this node's index has no match, the query reads no record and
+   * sends no message.
    */
   readonly own?: "first" | "others" | undefined;
   /**
@@ -145,7 +146,10 @@ export interface RangeReads {
 export interface KeyCandidates {
   readonly names: readonly ItemNames[];
   readonly cursor: string | null;
-  /** Whether the item `names[at]` comes after `place` in the query's order. */
+  /**
+   * Whether the item `names[at]` comes after `place`, a position in the index, in the order in which the query returns
+   * its results.
+   */
   follows(at: number, place: IndexPlace): boolean;
 }
 
@@ -205,7 +209,10 @@ export interface OwnIndexEntries {
 export interface OrderProgress {
   /** The fraction that is built, from 0 to 1. */
   readonly share: number;
-  /** Whether the node's readiness waits for this build. False if only newly defined indexes are left to build. */
+  /**
+   * Whether the node reports that it is not ready (to load balancers, for example) until this build has finished. False
+   * if only newly defined secondary indexes are left to build.
+   */
   readonly isAwaited: boolean;
   /** Whether the build is waiting for free disk space. */
   readonly isOutOfRoom: boolean;
@@ -238,10 +245,10 @@ export interface IndexDefinition {
   keysOf(value: IndexedValue, key: string, onCut?: () => void): readonly (readonly string[])[];
   /**
    * Computes the value that a reader gets by merging a key's concurrent versions. That value must be indexed too,
-   * because its index key may differ from those of all versions, as with a sum. It may return undefined if all versions
-   * have the same index keys.
+   * because its index key may differ from those of all versions, as with a number that is merged by summing. The
+   * function may return undefined if all versions have the same index keys.
    *
-   * All indexes of a bucket have the same function here. It must be pure, and must not throw.
+   * All indexes of a bucket have the same `mergedOf`. It must be pure, and must not throw.
    */
   mergedOf?(hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined;
 }

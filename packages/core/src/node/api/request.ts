@@ -92,8 +92,9 @@ export class Request {
   passedOn: Trace | undefined;
 
   /**
-   * How many parts of the request are still running. The response counts as one part, and so does each read or write
-   * that the request has started.
+   * How many parts of the request are still running. The client's response counts as one part until it is sent. So does
+   * each quorum read or write that the request has started, which may go on after the response, for example for read
+   * repair. The request is over at 0.
    */
   #open = 1;
 
@@ -117,9 +118,9 @@ export class Request {
   }
 
   /**
-   * Marks the responses of these members, for the trace, as those that formed a quorum. It is called when the quorum is
-   * complete, and so twice for a delete or a write that reads first. If a member was asked for its digest and then for
-   * its state, the later response is marked.
+   * Records, for the request's trace, that the responses of these members formed a quorum. It is called whenever a
+   * quorum is complete, so twice for a request that reads before it writes, such as a delete. If a member was asked
+   * first for the key's digest and then for its state, the later response is the one that is recorded.
    */
   count(members: readonly string[]): void {
     for (const member of members) {

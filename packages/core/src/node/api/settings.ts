@@ -23,7 +23,10 @@ export interface NodeSettings extends MemoryLimits {
   readonly changesZone?: boolean;
   /** How much of the ring this member gets, compared with the weights of the others. Undefined if none was given. */
   readonly weight?: number | undefined;
-  /** Whether to change this member's weight to `weight` if it joined the cluster with another one. */
+  /**
+   * Whether the setting `weight` also applies to a member that joined the cluster with a different weight. If so, the
+   * member's weight, and with it its share of the ring, is changed.
+   */
   readonly changesWeight?: boolean;
   /** Peer addresses through which the node joins a cluster. It also gossips with them from time to time. */
   readonly seeds: readonly string[];
@@ -40,8 +43,8 @@ export interface NodeSettings extends MemoryLimits {
   readonly hints: boolean;
   readonly handoffIntervalMs: number;
   /**
-   * After this time, a hint no longer waits for the member that it is meant for, and may be delivered to any owner of
-   * its key.
+   * A hint is normally delivered to the owner that missed the write. Once it is older than this, it no longer waits for
+   * that owner, and may be delivered to any owner of its key.
    */
   readonly hintRedirectAfterMs: number;
   /**

@@ -21,8 +21,11 @@ export const pools = {
 export type Pool = keyof typeof pools;
 
 /**
- * A limit that a user can reach: one of the pools; `requests`, if a request finds no room in the user's queue or waits
- * there too long; or `writes`, the grant's `writesPerSecond`.
+ * Names a per-user limit for which a request can be refused:
+ *
+ * - one of the {@link pools}, such as connections or watches, if the user holds too many of those;
+ * - `requests`, if a request finds no room in the user's queue, or waits there too long;
+ * - `writes`, if the user exceeds the `writesPerSecond` of their grant.
  */
 export type Share = Pool | "requests" | "writes";
 
@@ -35,8 +38,8 @@ export interface Demand {
   /** The total size of the values in the request. */
   readonly bytes: number;
   /**
-   * Whether the request's values are in a frame of the peer protocol. No other memory budget counts that frame while
-   * the request is queued.
+   * Whether the request arrived in a frame of the peer protocol, which stays in memory while the request waits in its
+   * user's queue. That memory must be counted here, because no other budget of the node counts it.
    */
   readonly isInFrame?: boolean;
   readonly timeoutMs: number;
@@ -48,8 +51,9 @@ export const PAGE_WEIGHT = 4;
 
 export interface Shares {
   /**
-   * Reserves one of a pool's `placesMax` slots for the user, or fails if the user may have no more. The returned
-   * function frees the slot.
+   * Reserves one unit of a limited resource (`pool`), such as a connection or a watch, for the user. The node has
+   * `placesMax` units for all users together. Fails if this user may have no more of them. The returned function frees
+   * the unit.
    */
   hold(user: Caller, pool: Pool, placesMax: number): Outcome<() => void>;
   /**
@@ -58,8 +62,8 @@ export interface Shares {
    */
   inTurn<T>(user: Caller, demand: Demand, reply: Reply<T>, run: (reply: Reply<T>, waitedMs: number) => void): void;
   /**
-   * Requests the next page of a watch from `watches`, if the user's limit on watches allows it. A watch keeps its slot
-   * from one page to the next.
+   * Requests the next page of changes for a user's watch from `watches`, unless the user has too many watches. A watch
+   * counts against that limit between two pages too.
    */
   watch(user: Caller, watches: WatchApi, query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void;
 }

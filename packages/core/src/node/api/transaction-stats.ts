@@ -1,6 +1,9 @@
 /** Counters of a node's work on transactions, since the node started. */
 export interface TransactionStats {
-  /** Transactions that this node has coordinated and committed. `refused` counts those in which a condition failed. */
+  /**
+   * Transactions that this node has coordinated, and that committed. `refused` counts those that it coordinated, but
+   * that did not commit because a condition failed.
+   */
   committed: number;
   refused: number;
   /**

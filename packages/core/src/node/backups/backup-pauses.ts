@@ -1,10 +1,11 @@
 /**
- * The way to take a consistent backup when the backup command or a member runs release 0.2.0, which does not support
- * consistent cuts (cuts.ts).
+ * Keeps a cluster backup consistent by briefly pausing some writes. This is the fallback for when the backup command or
+ * a member runs release 0.2.0, which does not support the usual method, a Chandy-Lamport snapshot (cuts.ts).
  *
  * Members take their snapshots at slightly different moments. Meanwhile, each member pauses the writes that tie several
- * registers together, so that the snapshots are consistent with each other. These are the commits of transactions, the
- * finishing of their records, new pages of streams, and changes to tables (I487, decision 14).
+ * registers together, so that the snapshots are consistent with each other. These writes are the commits of
+ * transactions, the updates that mark a transaction as finished, new pages of change streams, and changes to tables
+ * (I487, decision 14).
  */
 import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";

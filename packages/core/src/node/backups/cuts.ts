@@ -45,8 +45,9 @@ export class Cuts implements CutApi {
    */
   onSnapshot = (_id: number): void => {};
   /**
-   * The messages that the network must send on each connection before any other, one for each open cut whose snapshot
-   * this node has taken. See `NetworkHandler.markers`.
+   * The *markers* of the Chandy-Lamport algorithm: one message for each backup in progress for which this node has
+   * taken its snapshot. The network must send them on each connection before any other message, so that the receiver
+   * takes its own snapshot first. See `NetworkHandler.markers`.
    */
   markers: readonly Cut[] | undefined;
   readonly #options: CutsOptions;
@@ -74,8 +75,9 @@ export class Cuts implements CutApi {
     const ended = yield* this.#round(id, "end", taken.keys());
     if (ended.size === 0) return fail("overloaded", "too many backups are beginning; try again");
 
-    // The cut is consistent only if everyone who was heard took part in all rounds. Any other process sent no markers,
-    // so its messages may carry data from after a snapshot.
+    // The snapshots fit together only if every process that sent a message to a member before that member's snapshot
+    // has taken part in all three rounds. Any other process sent no markers, the messages that make their receiver take
+    // its snapshot first. So it may have carried data from after one member's snapshot into another's.
     const members = [...ended.keys()];
     const replies = [...ended.values()];
     const marking = new Set(members.map((name) => instances.get(name)));
@@ -85,8 +87,9 @@ export class Cuts implements CutApi {
   }
 
   /**
-   * Records, for each cut whose snapshot is still to be taken, that this member has sent a message. It must be called
-   * before any message other than `cut` is handled.
+   * Records that the member `instance` has sent this node a message, for each backup in progress whose snapshot this
+   * node has not taken yet. The backup is consistent only if all such senders take part in it. Call this before
+   * handling any message other than the backup's own (`cut`).
    */
   hear(instance: number): void {
     if (this.#open.size === 0) return;

@@ -32,8 +32,9 @@ export interface NodeOptions {
   readonly recorderOf: RecorderOf | undefined;
   readonly isFromRelease02?: boolean | undefined;
   /**
-   * The record that counts this start of the node, which is already on disk. `start`, below, is a random number that
-   * distinguishes this start from one made from a copy of the data directory.
+   * The metadata record that counts how often the node has started. It includes this start, and is already on disk. A
+   * node that is started from a copy of the data directory would reach the same count, so the field `start` has a
+   * random number that tells the two apart.
    */
   readonly boot: BootRecord;
   /**

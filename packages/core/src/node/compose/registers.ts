@@ -19,8 +19,9 @@ type Parts = Omit<RegistersOptions, "scope" | "time" | "mergeFrom" | "hasLeft" |
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
   const { replica, deleted, promises, votingRights, journal } = parts;
-  // Deleting an expired value cannot be undone. So after the clock has jumped ahead, the earlier time still applies, as
-  // it does for the removal of tombstones (I83).
+  // Computes a lower and an upper bound of the current time, by which registers expire. Deleting an expired value
+  // cannot be undone, and a clock that has just jumped ahead may be wrong. So after such a jump, the lower bound still
+  // follows the time from before the jump, as it does for the removal of tombstones (I83).
   const time = (nowMs: number): TimeBounds => {
     if (!parts.clock.isKnown) return { earliestMs: 0, latestMs: nowMs };
     const doubt = membership.clockDoubt;

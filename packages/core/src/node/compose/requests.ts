@@ -1,4 +1,7 @@
-/** Creates the parts of a node that serve clients, and gives each what the collaborators.ts of its folder lists. */
+/**
+ * Creates the parts of a node that serve clients' reads and writes. Each part is given the dependencies that are
+ * declared in the file collaborators.ts of its folder.
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { PutParts, ReadParts } from "../quorums/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
@@ -20,7 +23,10 @@ export interface RequestParts {
   readonly sharedService: SharedService;
 }
 
-/** `refusal` returns the error for requests while this node can't serve any. */
+/**
+ * Creates the parts that serve reads and writes. `refusal` returns the error with which all requests fail while this
+ * node cannot serve any, and otherwise undefined.
+ */
 export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> | undefined): RequestParts {
   const { self, settings, primitives, log, faults } = parts.environment;
   const { clock, storage, deadlines, budget, placements, fence } = parts;
@@ -65,7 +71,8 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   return { intake, coordinator, replicaService, sharedService };
 }
 
-// The objects below are written field by field: every request reads them, and V8 reads an object slowly if a spread created it.
+// The functions from here on list each field of the dependency objects that they build, instead of using a spread.
+// Every request reads those objects, and V8 reads an object slowly if a spread created it.
 
 function coordinatorOf(
   parts: NodeParts,

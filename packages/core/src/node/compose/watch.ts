@@ -40,8 +40,9 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     const { n, w } = buckets.config(bucket);
     const owners = Math.min(n, membership.memberTable.members().length);
     const needed = neededReplies(w, n, owners);
-    // Use at most a majority, even if W is higher, because a read from a majority can show a write that fewer than W
-    // replicas have.
+    // The result is how many members a watcher may assume to have, and so to report, each write that it must not miss.
+    // That is W, but at most a majority, because a read from a majority can show a write that fewer than W replicas
+    // have.
     return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);

@@ -53,8 +53,11 @@ export class Acceptor {
   readonly #options: AcceptorOptions;
   /**
    * For each key hash, how many of this node's votes are written to the store, but not yet fsynced. The store already
-   * returns such a state, but it must not be reported as a vote until it is durable. If two keys share a hash, a
-   * durable vote may be reported as a mere copy, which is safe, and only costs the reader a round.
+   * returns such a state to readers, but it must not be reported as a vote until it is durable, only as a `copy`, which
+   * does not count toward a majority.
+   *
+   * If two keys share a hash, a durable vote may be reported as a `copy` too. That is safe: at worst, the read has to
+   * go through the proposer.
    */
   readonly #unflushed = new BusyKeys<number>();
 
@@ -128,16 +131,16 @@ export class Acceptor {
       else this.#unflushed.set(hash, left);
       say(status === "durable" ? AGREED : status === "full" ? saidOf(status) : ABSTAINS);
     };
-    // The common case is handled synchronously: this node's promise for the term is already on disk, and the record
-    // that the vote replaces can be read from memory.
+    // The common case is decided synchronously. It requires that this node already has a promise for the proposal's
+    // term on disk, and that the key's current record can be read from memory.
     const isPlain = promises.isOnDisk(partition, register.ballot) && !deleted.covers(key.id, register.stamp);
     const record = isPlain ? replica.glance(key) : undefined;
     if (record !== undefined) {
       const refusal = this.#vote(key, record === "absent" ? undefined : bodyIn(record), register, proposer);
       return refusal === undefined ? replica.writer.replaceByVote(key, record, body, stored) : say(refusal);
     }
-    // The key's table was deleted, so this proposal comes from a proposer that does not know that yet. Abstain, so that
-    // it gets no majority (I484).
+    // Abstain if the key belongs to a table of the DynamoDB API that was deleted. The proposer does not know of the
+    // deletion yet, and its proposal must not get a majority (I484).
     if (buckets.isDropped(key.id)) return say(ABSTAINS);
     const decide = (held: Held): Decided => {
       const refusal = isDamaged(held) ? ABSTAINS : this.#vote(key, recordOf(held)?.body, register, proposer);
@@ -157,9 +160,9 @@ export class Acceptor {
   }
 
   /**
-   * Decides whether this node votes for the proposed `register`, given its stored state `before`. Returns the refusal
-   * if it does not. Otherwise it returns undefined and counts the vote as not yet fsynced, and the caller must store
-   * the new state.
+   * Decides whether this node votes for the proposed state `register`, given `before`, the state that it has stored for
+   * the key. Returns the refusal to send if it does not vote. Otherwise it returns undefined, and counts the vote as
+   * not yet fsynced. The caller must then store the proposed state.
    */
   #vote(key: KeyId, before: Uint8Array | undefined, register: Register, proposer: string): OwnerSaid | undefined {
     const { proposers } = this.#options;
@@ -178,9 +181,10 @@ export class Acceptor {
     if (record === "absent") return say(this.#said(key, survey, undefined, false));
     if (record !== undefined)
       return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.isFlushed(key), true));
-    // The record must be read from disk, and the read returns it as it is at this moment. Before the read completes, a
-    // vote may be fsynced or rolled back. So the record counts as a vote only if no vote was pending before or after
-    // the read.
+    // The record is not in memory. A read from disk returns the record as it was when the read began, and by the time
+    // the read completes, a vote that was then awaiting its fsync may have become durable or been rolled back. So
+    // report the record as a durable vote only if no vote for the key awaits its fsync, either before or after the
+    // read.
     const wasFlushed = this.isFlushed(key);
     replica.readRaw(key, (held) => {
       const stored = recordOf(held);
@@ -195,9 +199,11 @@ export class Acceptor {
   }
 
   /**
-   * Builds the response to a survey from this node's stored state (`body`), as a vote or as a mere copy. The state's
-   * bytes are left out if the requester already has that ballot. `isBorrowed` says that `body` points into the store's
-   * memory, and must be copied before the store is used again.
+   * Builds the response to a *survey*, a request for this node's stored state of a key (`body`). The state is reported
+   * as a `vote` if this node has durably voted for it, and otherwise as a `copy`, as when it came from repair. Its
+   * bytes are left out if the requester already has a state with that ballot.
+   *
+   * `isBorrowed` says that `body` points into the store's memory, and must be copied before the store is used again.
    */
   #said(
     { partition }: KeyId,
@@ -221,8 +227,12 @@ export class Acceptor {
   }
 
   /**
-   * Returns the refusal that this node must send, or undefined if it agrees. It agrees only if `verdict` is `agreed`,
-   * it owns the partition, and it has the given voting right (to promise, or to vote) there.
+   * Returns the refusal with which this node responds to a consensus request, or undefined if it agrees. It agrees only
+   * if all of these hold:
+   *
+   * - `verdict`, the result of checking the request's epoch and term against this node's own, is `agreed`.
+   * - This node owns the partition.
+   * - It may make promises, or vote, in the partition, whichever `right` names. A node that may have lost data may not.
    */
   #refusal(partition: number, verdict: Verdict, right: keyof VotingRights): OwnerSaid | undefined {
     const { placements, fence, promises, votingRights, proposers } = this.#options;

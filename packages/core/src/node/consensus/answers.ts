@@ -34,18 +34,19 @@ export class Answers {
   }
 
   /**
-   * Writes the long results of a proposal to this node's journal, each under its operation's ballot. It does no harm if
-   * the proposal is never chosen: a ballot identifies exactly one operation, and a result is looked up only through a
-   * receipt that was chosen.
+   * Writes to this node's journal those results of a proposal's operations that are too long to fit into a receipt,
+   * each under its operation's ballot. It does no harm if the proposal is never chosen: a ballot identifies exactly one
+   * operation, and a retry looks a result up only after finding the receipt of an operation that took effect.
    */
   keep({ partition, hash }: KeyId, results: readonly LongResult[]): void {
-    // Skip the results if the disk is full. They would share a batch with the vote, and the store would refuse both,
-    // even if the vote is for a delete that frees space (I488).
+    // Do not store the operations' results if the disk is full. They would be written in one batch with this node's
+    // vote for the proposal, and the store would refuse both, even if the vote is for a delete that frees space (I488).
     if (results.length === 0 || this.#options.storage.isFull) return;
     const { journal } = this.#options;
     const entries = results.map((each) => ({ keyHash: hash, receipt: written(this.#writer, each) }));
     const added = journal.answer.add(partition, entries);
-    // Results can be large, so they may not use the disk space that is reserved for deletes.
+    // A journal write may normally use the disk space that is reserved so that a full disk can still take deletes.
+    // Operations' results can be large, so they must not (`reserve: undefined`).
     journal.records.storage.apply({ records: [{ ...added.write, reserve: undefined }] }, (error) =>
       added.settle(error),
     );
@@ -85,8 +86,8 @@ export class Answers {
 }
 
 /**
- * Encodes a result as a journal entry, with its ballot in front. The journal looks entries up by their first eight
- * bytes, so those bytes hold the parts of the ballot that vary most.
+ * Encodes an operation's result as a journal entry, with the operation's ballot in front. The journal looks entries up
+ * by their first eight bytes, so those bytes hold the parts of the ballot that differ most between operations.
  */
 function written(writer: Writer, { ballot, result }: LongResult): Uint8Array {
   writer.reset();

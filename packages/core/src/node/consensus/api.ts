@@ -52,8 +52,9 @@ export interface Intents {
 export interface Outboxes {
   recorderOf(id: Uint8Array): Recorder | undefined;
   /**
-   * Returns how long the stream shard was a moment ago, or undefined if this node has no recent figure. A new change is
-   * stored with that length, as a lower bound of the position at which it can appear in the shard.
+   * Returns how many pages the stream's shard had a moment ago, or undefined if this node has no recent figure. The
+   * proposer stores that number with each new change in an outbox. The change can only be appended after those pages,
+   * so a later check for duplicates can skip them.
    */
   readonly floorOf: (shard: string) => number | undefined;
   /**

@@ -37,8 +37,8 @@ export interface BallotSearchOptions {
 }
 
 /**
- * What a majority of the owners has found in its journals. An owner that has dropped old receipts also reports a
- * *horizon*: the time up to which its journal may be incomplete.
+ * The receipts that a majority of the key's owners has found in their journals for the operations in question. An owner
+ * that has dropped old receipts also reports a *horizon*: the time up to which its journal may be incomplete.
  */
 interface Replies {
   readonly receipts: readonly Receipt[];
@@ -52,13 +52,16 @@ interface Replies {
 interface Findings extends Replies {
   readonly tenure: Tenure;
   readonly askedAtMs: number;
-  /** The pages of the proposer's own journal that the search has read from disk. */
+  /**
+   * The pages of the proposer's own journal that the search for the operation's receipts has read from disk, so that
+   * they need not be read again.
+   */
   readonly pages: readonly Page[];
 }
 
 /**
- * The network can delay a first attempt until after its own retry has run. This is how long after the retry such an
- * attempt is assumed to be able to arrive.
+ * The network can delay an operation's first attempt until after its retry has run. This is the longest time after the
+ * retry at which such a first attempt is assumed to arrive.
  */
 const OVERTAKEN_MS = 60_000;
 const NOTHING: Replies = { receipts: [], horizons: [] };
@@ -72,8 +75,9 @@ export class BallotSearch {
   }
 
   /**
-   * Returns the attempt's receipts, as far as they are known from memory and from an earlier search. Returns undefined
-   * if that is not enough, so that the owners' journals must be searched first.
+   * Returns the receipts by which earlier runs of this operation can be recognized, as far as they are known without
+   * waiting: from the part of this node's journal that is in memory, and from a completed search of the owners'
+   * journals. Returns undefined if that is not enough, so that such a search must run first.
    */
   atHand(key: KeyId, tenure: Tenure, round: Round, attempt: Attempt): Searched | undefined {
     const volume = this.#options.journal.ballot;
@@ -93,9 +97,10 @@ export class BallotSearch {
   }
 
   /**
-   * Takes the jobs that need a search for their receipts out of a key's queue, and returns the jobs that stay. The
-   * search begins in a later turn of the event loop. Each job that was taken out is then passed to `resubmit`, or fails
-   * if the search does.
+   * Filters the operations (`waiting`) in a key's queue at the proposer, and returns those that stay in the queue. An
+   * operation is taken out if the owners' journals must first be searched for its receipt, to learn whether it has
+   * already run. That search begins in a later turn of the event loop. Afterwards the operation is passed to
+   * `resubmit`, or fails if the search has failed.
    */
   divert(key: KeyId, tenure: Tenure, round: Round, waiting: Job[], resubmit: (job: Job) => void): Job[] {
     if (round.base.spans.length === 0) return waiting;
@@ -111,14 +116,15 @@ export class BallotSearch {
     if (leaving.length === 0) return waiting;
     const { environment, buckets } = this.#options;
     const floor = buckets.floorOf(key.id);
-    // If the bucket was deleted during the search, the job must not run in a new bucket of the same name. It goes back
-    // to the node that sent it, which alone knows whether the request began before the deletion (I233).
+    // `goOn` puts an operation back into the key's queue once the journals have been searched for its receipt. But if
+    // the bucket was deleted in the meantime, the operation must not run in a new bucket of the same name. It then goes
+    // back to the node that sent it, which alone knows whether the request began before the deletion (I233).
     const goOn = (job: Job): void =>
       buckets.floorOf(key.id) === floor
         ? resubmit(job)
         : job.end(ownRetryReason(environment.self, { kind: "outranked" }));
-    // Search only after the caller has computed the round. A search may evict journal pages from the cache, and the
-    // jobs that stay in the round rely on those pages.
+    // Search the journals only after the caller has applied the operations that stay in the queue. Those rely on
+    // journal pages in the cache, which a search may evict.
     environment.clock.after(0, () => {
       while (leaving.length > 0) this.#search(key, tenure, round, leaving.splice(0, limits.roundOperationsMax), goOn);
     });
@@ -150,9 +156,9 @@ export class BallotSearch {
   }
 
   /**
-   * Asks the owners for the receipts in their journals, and waits for a majority that includes this node. If `settles`
-   * says that their responses leave it unknown whether an operation has run, it also waits for the other owners that
-   * seem alive.
+   * Asks the key's owners to search their journals for receipts, and waits for a majority that includes this node.
+   * `settles` says whether the responses so far show, for each operation, if it has already run. While they do not,
+   * this also waits for the other owners that seem alive.
    */
   #ask(
     { electorate }: Tenure,
@@ -181,8 +187,9 @@ export class BallotSearch {
       const received = whole + horizons.length;
       if (open.has(self) || (received < needed && open.size > 0)) return;
       if (received < needed) return done(retryReasonOf(refusals, { needed, received }));
-      // Any majority is enough, so count the owners whose journals reach back furthest: first those that have dropped
-      // nothing, and then those with the earliest horizons.
+      // The journals of any majority of the owners are enough. So use the owners whose journals reach back furthest:
+      // first those that have dropped no receipts, and then those with the earliest *horizon*, the time up to which
+      // receipts were dropped.
       const earliest = horizons.sort((a, b) => a.atMs - b.atMs).slice(0, Math.max(0, needed - whole));
       const replies = { receipts, horizons: earliest };
       if (!settles(replies) && [...open].some((other) => owners.seemsAlive(other))) return;
@@ -216,9 +223,12 @@ function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attem
 }
 
 /**
- * Whether none of the receipts that the owners have dropped from their journals can belong to this operation. Each
- * horizon is the time up to which one owner may have dropped receipts, of any register. For this register the bound can
- * be tightened, because no dropped receipt is newer than the last one that left its state.
+ * Whether it is certain that no receipt of this operation is among the old receipts that the owners have dropped from
+ * their journals.
+ *
+ * Each of the `horizons` is the time up to which one owner may have dropped receipts, of any register. For this
+ * register, an earlier time may apply: a receipt gets into the journal only by leaving the register's state, so none of
+ * its dropped receipts is newer than the last one that left.
  */
 function areHarmless(horizons: readonly MadeBy[], { base, setting }: Round, attempt: Attempt): boolean {
   if (horizons.length === 0) return true;

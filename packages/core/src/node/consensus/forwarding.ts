@@ -51,8 +51,9 @@ export type Forwarded = Answer | RetryReason | { readonly elsewhere: string };
 const PROPOSER_SHARE = 0.9;
 const NOT_SEEN = new Uint8Array();
 /**
- * The response of a proposer that has not yet received the table's latest definition. Its kind is `outranked`, because
- * that makes the sender pause and then try the same owner again, rather than another one.
+ * The response to a forwarded operation on a table of the DynamoDB API, if the sender has a newer definition of that
+ * table than this proposer. No term was outranked, but the kind `outranked` makes the sender pause and then try this
+ * same owner again, rather than another one.
  */
 const BEHIND: Ending = {
   kind: "outranked",
@@ -147,8 +148,9 @@ export class Forwarding {
     const operation = { function: known, argument: known.read(reader), name: message.name };
     reader.finish();
     const key = placements.keyOf(message.id);
-    // This node does not own the partition, so it may have missed any number of changes to the assignment. Respond with
-    // the assignment that it knows, so that the node which is behind can catch up.
+    // If this node does not own the partition, it cannot propose. Either the sender or this node has an outdated
+    // assignment, perhaps by many changes. Respond with this node's assignment, so that whichever is behind can catch
+    // up.
     if (!placements.of(key.partition).reads.includes(self)) return reply(fence.refusal(key.partition));
     const other = message.insists ? undefined : proposers.nameOf(key.partition);
     if (other !== undefined && other !== self && proposers.isFit(key.partition, other, [from]))

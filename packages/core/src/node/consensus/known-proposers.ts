@@ -83,9 +83,9 @@ export class KnownProposers {
     const fit =
       reads.find((each) => this.isFit(partition, each, passed)) ??
       (name === undefined ? reads : [name, ...reads]).find((each) => this.#isAble(partition, each, passed));
-    // As a last resort, try an owner that did not qualify above. But if this node is an owner itself, it skips those
-    // that seem down: it has already asked them for a promise in vain, and sending them the operation would only make
-    // its outcome unknown.
+    // As a last resort, send the operation to an untried owner that seems down or unable to propose. But if this node
+    // is an owner itself, it skips the owners that seem down. It has already tried to become the proposer, and asked
+    // them for their promises in vain. Sending them the operation would only make its outcome unknown.
     const mayTry = (each: string): boolean =>
       !reads.includes(self) || (each !== self && this.#options.membership.seemsAlive(each));
     return fit ?? reads.find((each) => !passed.includes(each) && mayTry(each));

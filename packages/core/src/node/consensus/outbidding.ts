@@ -69,8 +69,9 @@ export class Outbidding {
       if (highest === undefined || highest.epoch > epoch) return done("failed");
       const result = compareTerms(highest, NO_BALLOT) === 0 ? "needless" : "outbid";
       if (result === "needless" && !buckets.hasConsistent) return done(result);
-      // If most owners have lost their disks, none may remember the last term. The new round is therefore also derived
-      // from the clock, so that versions and the fencing tokens of locks keep increasing.
+      // Choose the number (`round`) of the term that all owners are to promise. It should exceed all earlier terms, but
+      // if most owners have lost their disks, none may remember the last one. So it is also derived from the clock.
+      // Keys' versions, which locks use as fencing tokens, contain the term, and so keep increasing.
       const round = Math.max(termAfter(highest, epoch).round, roundAt(environment.clock.wallMs()));
       const raise: Outbid = { kind: "outbid", partition, epoch, round };
       this.#askAll(owners, raise, (raised) => {

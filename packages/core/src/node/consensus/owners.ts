@@ -76,7 +76,10 @@ class KeyRequest<Item> implements Asker<OwnerSaid> {
   }
 }
 
-/** Batches the requests of one kind, either surveys or accepts, into shared messages. `take` handles each response. */
+/**
+ * Batches consensus requests of one kind into one message for each owner: either requests for a key's state
+ * (*surveys*), or requests for a vote (*accepts*). `take` handles the response to each request.
+ */
 interface Channel<Item> {
   readonly calls: SharedCalls<KeyRequest<Item>, OwnerSaid>;
   readonly take: KeyRequest<Item>["take"];
@@ -103,8 +106,9 @@ export class Owners {
   }
 
   /**
-   * How long a candidate waits for an owner's promise. That is usually shorter than the wait for a vote, so that a
-   * client's request has time left to try other owners.
+   * How long this node, when it tries to become a partition's proposer, waits for another owner to promise its term.
+   * That is usually shorter than the wait for a vote, so that a client's request has time left to try other owners as
+   * proposers.
    */
   get prepareMs(): number {
     return Math.min(PATIENCE_MS, Math.max(PATIENCE_MS / 2, this.#options.pace.patienceMs));

@@ -43,7 +43,8 @@ export class Pace {
     const nowMs = this.clock.monotonicMs();
     const neededMs = Math.min(PATIENCE_MS.max, ROUNDS * (nowMs - sinceMs));
     if (neededMs <= PATIENCE_MS.min || neededMs <= this.patienceMs) return;
-    // If this process itself was just stalled, the delay says nothing about the speed of the owners.
+    // Do not raise the timeout if this process itself was just paused: the long delay then says nothing about the speed
+    // of the owners.
     if (this.stalls.stalledMs(nowMs) > 0) return;
     this.#raisedMs = neededMs;
     this.#raisedAtMs = nowMs;

@@ -12,8 +12,9 @@ import type { Registers } from "./registers.js";
 export type Done = Extract<Answer, { kind: "done" }>;
 
 /**
- * The failure for an operation whose function only returned the register's content (`shown`), and did not apply. Unlike
- * a refusal, this leaves no receipt, so the caller may try another argument with the same idempotency key.
+ * The failure for an operation whose function declined to change the register, and only returned its content (the
+ * response `shown`). Unlike a function's refusal, this leaves no receipt, so the caller may try again with another
+ * argument and the same idempotency key.
  */
 const DECLINED = fail("condition-failed", "the key is not as this operation expects it");
 
@@ -50,8 +51,9 @@ export function runPastIntents(
       const { code } = answer.failure;
       if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
       if (code === "outcome-unknown") stats.unsettled++;
-      // A `clock-skew` refusal leaves no receipt, so another attempt of this write may still take effect.
-      // `pending.failed` reports the effect as unknown in that case.
+      // Most refusals leave a receipt, so that every other attempt of the same write is refused too. A refusal for
+      // `clock-skew` does not, so an earlier attempt may still take effect. If there was such an attempt,
+      // `pending.failed` reports the effect as `unknown`.
       return failed(code === "clock-skew" ? pending.failed(answer.failure) : answer.failure);
     }
     const sinceMs = blockedAtMs ?? pending.parts.environment.clock.wallMs();

@@ -46,8 +46,9 @@ export interface PendingOperationParts {
 const PAUSE_MS = 10;
 const PAUSE_MS_MAX = 200;
 /**
- * After a failed attempt, another owner is tried only if at least this fraction of the attempt's time is left. It is
- * more than the tenth that is left when a proposer reports its own timeout (forwarding.ts).
+ * After an attempt at one proposer has failed, the operation is sent to another owner only if enough time remains: at
+ * least this fraction of the time that remained when that attempt began. A proposer that times out reports that when a
+ * tenth remains (forwarding.ts), so no other owner is tried then.
  */
 const TAKEOVER_SHARE = 1 / 5;
 const NOBODY: readonly string[] = [];
@@ -121,17 +122,17 @@ export class PendingOperation implements Job {
     const isOther = member !== undefined && member !== this.parts.environment.self;
     if (isOther && this.parts.slowMembers.defers(member, true, () => this.#route())) return;
     if (member !== undefined) return this.#give(member, 0);
-    // Every owner has been tried. Fail now, rather than at the client's deadline, if too few owners seem alive for a
-    // majority, or if their disks are full. Otherwise pause, and start over.
+    // Every owner has been tried as the proposer. Fail now, rather than at the client's deadline, if too few owners
+    // seem alive for a majority, or if their disks are full. Otherwise pause, and then try all owners again.
     if (!this.#seemsPossible() || this.#failure.code === "storage-full") return this.#giveUp();
     this.#passed = NOBODY;
     this.#pause();
   }
 
   /**
-   * Sends the operation to `member` as the presumed proposer. `redirects` counts how often a member has named another
-   * proposer since the last failed attempt. Only the first redirect is followed. After that, the member is told to run
-   * the operation itself.
+   * Sends the operation to `member`, which this node believes to be the proposer. A member may respond with a
+   * *redirect*, which names another member as the proposer. `redirects` counts those since the last failed attempt.
+   * Only the first redirect is followed. After that, the member is told to run the operation itself.
    */
   #give(member: string, redirects: number): void {
     const { environment, proposers, proposer, forwarding } = this.parts;
@@ -183,8 +184,9 @@ export class PendingOperation implements Job {
   }
 
   /**
-   * Whether the last attempt has left too little time for another owner to win a term and a round. That owner would only
-   * displace a proposer that is still at work (I1403).
+   * Whether the operation's last attempt, which has failed, took so long that too little time remains for another owner
+   * to become the proposer and get a majority of votes. Trying would only displace a proposer that is still at work
+   * (I1403).
    */
   #hasUsedUpItsTime(): boolean {
     const leftMs = this.deadlineAtMs - this.parts.environment.clock.monotonicMs();

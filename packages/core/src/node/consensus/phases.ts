@@ -47,9 +47,9 @@ export class Phases {
   }
 
   /**
-   * The read round: finds the key's state with the highest ballot, among a majority of owners that have promised this
-   * term and no higher one. `own` is this node's state. `done` also gets `hasLaggard`, which says that one of the
-   * responding owners has not voted for `own`.
+   * Reads the key from a majority of its owners, each of which must have promised this proposer's term and no higher
+   * one. `done` gets the state with the highest ballot among theirs and `own`, which is this node's state. It also gets
+   * `hasLaggard`, which says that one of the responding owners has not voted for `own`.
    */
   survey(
     { tenure, key, jobs }: Subject,

@@ -14,7 +14,10 @@ const NO_META: readonly MetaWrite[] = [];
 
 export class Promises {
   readonly #terms = new Map<number, Term>();
-  /** Partitions whose promise is not known to be on disk. */
+  /**
+   * The partitions for which this node's latest consensus promise is not known to be on disk, so that it must not be
+   * reported to other members yet.
+   */
   readonly #unflushed = new Set<number>();
   /**
    * Partitions whose stored promise could not be read. This node must not vote in them until it has fetched them again

@@ -47,8 +47,9 @@ export interface ProposerOptions {
 type Line = KeyLine<Job>;
 
 /**
- * The result of an expensive computation, such as a large patch, that a worker has done for the first job in a key's
- * queue. It is valid only while the register's value is still `on`.
+ * The result of an expensive computation, such as a large patch, that a worker process has done for `job`, the first
+ * operation in a key's queue. `on` is the value that the computation started from. The result is valid only while the
+ * register still has that value.
  */
 interface Ahead {
   readonly job: Job;
@@ -149,15 +150,17 @@ export class Proposer {
     const round = this.#roundOn(key, tenure, found);
     line.waiting = search.divert(key, tenure, round, line.waiting, (job) => this.submit(key, job));
     const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
-    // `ahead` is the result of a computation in a worker. Use it only if it still applies: in the meantime its job may
+    // `ahead` has the result that a worker process has computed for the first operation in the queue. Use it only if
+    // that operation is still the first, and the register's value is unchanged. While the worker ran, the operation may
     // have been abandoned, the value may have expired, or the bucket may have been deleted.
     const on = hasExpired(round.base.content, round.setting.earliestMs) ? undefined : round.base.content.value;
     const computed = ahead?.job === first && ahead?.on === on ? ahead?.outcome : undefined;
     const work = computed === undefined ? first && round.workOf(first) : undefined;
     if (first !== undefined && work !== undefined && isOffloaded(environment.primitives, weightOf(work))) {
       return void compute(environment.primitives, work.computation, work.input, (outcome) => {
-        // Make the senders try again later. Treating the overload as the operation's own refusal would store a receipt,
-        // and every retry would then be refused too.
+        // If the worker processes are overloaded, make the nodes that sent the queued operations retry them later.
+        // Treating the overload as the operation's result would store a receipt for it, and every retry would then be
+        // refused too.
         if (!outcome.ok && outcome.failure.code === "overloaded")
           this.#fail(line, { failure: outcome.failure, isOutranked: true });
         else this.#propose(line, tenure, found, { job: first, on, outcome });
@@ -170,8 +173,9 @@ export class Proposer {
       jobs.forEach((job, at) => job.end(retryReason ?? (answers[at] as Answer | RetryReason)));
     const decided = (retryReason?: RetryReason): void => {
       if (retryReason !== undefined || round.outbox.length === 0) return answer(retryReason);
-      // If this round has added stream records, its writers get their responses only after those are published. So a
-      // writer finds its change in the stream, and cannot write faster than the stream is filled.
+      // The register's outbox has changes that must be published to the table's stream. If this round has added some,
+      // its operations get their responses only after that is done. So a writer finds its change in the stream, and
+      // cannot write faster than the stream is filled.
       this.#options.outboxes().publish(key, round.outbox, round.hasRecorded ? answer : undefined);
       if (!round.hasRecorded) answer();
     };
@@ -187,10 +191,12 @@ export class Proposer {
       phases.accept(subject, round, decided, goOn);
     };
     if (!round.isIdle || !tenure.hasProposed(round.base)) return accept();
-    // The round has nothing to store, and builds on this term's last proposal for the key. That proposal is chosen, or
-    // the term would have ended. So it is enough to confirm with a majority that no higher term has begun. Proposing
-    // the state again would change its ballot, so that concurrent readers would find no majority that agrees. That is
-    // worthwhile only if an owner lacks the vote.
+    // The operations of this round have changed nothing, and the state that they saw is this node's last proposal for
+    // the key in this term. That proposal is chosen, or the term would have ended. So it is enough to confirm with a
+    // majority of the owners that no higher term has begun.
+    //
+    // Proposing the same state again would give it a new ballot, and concurrent readers would then find no majority
+    // that agrees on one. That cost is worth paying only if an owner has missed the last proposal (`hasLaggard`).
     phases.survey(subject, found, (highest, hasLaggard) => {
       if ("failure" in highest) end(highest);
       else if (hasLaggard && terms.of(key.partition) === tenure) accept();
@@ -209,8 +215,8 @@ export class Proposer {
     const outboxes = this.#options.outboxes();
     const { earliestMs, latestMs } = time(wallMs);
     const isAgeInDoubt = membership.ageDoubtMs > 0;
-    // A transaction's record is what lets its retries be recognized. While clocks may disagree about its age, it is not
-    // treated as expired.
+    // If this register is a transaction's record, retries of that transaction are recognized only while it exists. So
+    // do not treat it as expired while the members' clocks may disagree about its age.
     const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
     return new Round(base, {
       wallMs,
@@ -262,8 +268,8 @@ function applyWaiting(
     weights += weight;
     const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
-    // If the job was refused only for lack of room, it should wait rather than fail. `isOutranked` makes its sender
-    // pause and then try this same proposer again.
+    // If the operation was refused only because the register's outbox or its list of receipts is full, it should wait
+    // rather than fail. `isOutranked` makes the node that sent it pause, and then try this same proposer again.
     const mustWait = answer.kind === "refused" && isForLackOfRoom(answer.failure);
     answers.push(mustWait ? { failure: answer.failure, isOutranked: true } : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;

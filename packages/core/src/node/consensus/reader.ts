@@ -101,8 +101,9 @@ export class Reader implements Listener {
     if (this.#done === undefined) return;
     this.#isSlow = true;
     if (this.#unasked.length > 0) return this.#askOthers();
-    // A majority of the owners is accounted for, and the result is still unclear. Hand the read to the proposer: it
-    // needs only a majority, so that is faster than waiting for the slow owner.
+    // An owner is slow to respond. If a majority has responded without showing which state is chosen, stop waiting, and
+    // let the read go to the proposer. The proposer needs only a majority, so that is faster than waiting for the slow
+    // owner.
     const { readers } = this.#electorate;
     if (readers.filter((member) => this.#reports.has(member)).length > readers.length / 2) this.#end(undefined);
   }

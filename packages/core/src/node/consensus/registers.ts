@@ -195,8 +195,9 @@ export class Registers implements RegisterAccess {
       case "prepare":
       case "surveys":
       case "accepts": {
-        // Measure how long this node takes to respond as an acceptor. If that is slow, it raises its timeout for
-        // proposers before any of its own operations has run into it.
+        // Measure how long this node takes to respond to another member's proposer. If that is slow, for example
+        // because of the disk, other nodes may be slow too. This node then waits longer for proposers from now on,
+        // without first having one of its own operations time out.
         const askedAtMs = this.#options.environment.clock.monotonicMs();
         return this.#acceptor.handle(message, from, (answers) => {
           this.#parts.pace.worked(askedAtMs);

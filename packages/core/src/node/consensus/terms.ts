@@ -74,7 +74,7 @@ export class Tenure {
     readonly partition: number,
     readonly term: Term,
     readonly electorate: Electorate,
-    /** When this node began to ask for the term, on the monotonic clock. */
+    /** When this node began to ask the owners to promise this term, on the monotonic clock. */
     readonly beganAtMs: number,
   ) {}
 
@@ -97,7 +97,8 @@ export class Terms {
    */
   readonly #highest = new Map<number, Term>();
   /**
-   * The lowest round that this node uses for a new term. After any start but the first, it is derived from the clock.
+   * The lowest number (`round`) that this node gives a new term of its own. After any start but the first, it is
+   * derived from the clock, so that it exceeds those of all earlier terms.
    *
    * This matters when all members are restored from disk snapshots. An owner that has not started yet may then hold
    * votes from terms that no other owner knows, and those must not outrank newer writes. A node cannot tell such a
@@ -139,7 +140,10 @@ export class Terms {
       this.#highest.set(partition, outrankedBy);
   }
 
-  /** Calls `done` with this node's term, after winning one if it has none. */
+  /**
+   * Calls `done` with this node's term as the partition's proposer. If the node is not the proposer, it first tries to
+   * become it. If that fails, `done` gets the reason.
+   */
   hold(partition: number, done: Waiter): void {
     const tenure = this.of(partition);
     if (tenure !== undefined) return done(tenure);
@@ -179,8 +183,9 @@ export class Terms {
   }
 
   /**
-   * Runs for proposer of the partition, with a new term. This node writes its own promise to disk before it asks for
-   * those of the others. Otherwise it could use the same term again after a crash.
+   * Tries to make this node the partition's proposer, by getting a majority of the owners to promise a new term. This
+   * node writes its own promise to disk before it asks the others. Otherwise it could use the same term again after a
+   * crash.
    */
   #stand(partition: number, done: Waiter): void {
     const { environment, deadlines, placements, promises, proposers, owners, pace } = this.#options;

@@ -18,13 +18,16 @@ const ANSWERS: Record<Heard["kind"], TracedAnswer> = {
 };
 
 export interface Traceable {
-  /** Receives the calls to the owners; undefined if no trace is wanted. */
+  /**
+   * The list to which each consensus request to an owner is added, with its response, for the trace of a client's
+   * request. Undefined if no trace is wanted.
+   */
   readonly calls: CallRecord[] | undefined;
 }
 
 /**
- * Wraps a listener so that each owner's response is also recorded in the traces of `requests`. Returns `listener`
- * itself if none of them wants a trace.
+ * Wraps `listener`, which receives the owners' responses to a consensus request, so that each response is also recorded
+ * in the traces of the clients' `requests` that wait for it. Returns `listener` itself if none of them wants a trace.
  */
 export function traced(
   listener: Listener,

@@ -34,15 +34,18 @@ export interface UpkeepOptions {
 
 interface Unfinished {
   readonly entry: Uint8Array;
-  /** How many of the periodic checks have found this entry still there. */
+  /**
+   * How many of the periodic background checks have found that the register still has its intent or its unpublished
+   * outbox.
+   */
   looks: number;
 }
 
 const LOOK_MS = 2_000;
 /**
- * Staggers the owners' work on an unfinished intent or outbox. Each owner waits this many periodic checks for every
- * live owner that precedes it in the preference list. It does act in the end, because it may be the only owner that has
- * the intent.
+ * Every owner of a register periodically checks whether an intent or an unpublished outbox has been left behind in it.
+ * So that they do not all clean it up at once, each owner first lets this many checks pass for every live owner that
+ * precedes it in the preference list. Each does act in the end, because it may be the only owner that has the intent.
  */
 const LOOKS_FOR_EACH_OWNER = 5;
 const READS_AT_ONCE = 64;
@@ -52,17 +55,22 @@ const UNFINISHED_MAX = 16_384;
 
 export class Upkeep {
   readonly #options: UpkeepOptions;
-  /** The IDs of the registers that are queued for a read, keyed by their hashes. */
+  /**
+   * The IDs of the registers that wait for a background read through the proposer, keyed by their hashes. Such a read
+   * deletes an expired value, publishes an outbox, or finds a leftover intent.
+   */
   readonly #waiting = new Map<bigint, Uint8Array>();
   /**
-   * The sorted index's entries for registers that have an intent or an outbox, kept in memory and updated by each
-   * write. Most such entries last only milliseconds, so scanning the sorted index at each check would have to skip all
-   * their deletion markers.
+   * The registers that have an intent or an unpublished outbox, as their entries in the sorted index. This copy in
+   * memory is updated by each write, so that the periodic check for such registers need not scan the index. Most of
+   * these entries are removed within milliseconds, and a scan would have to skip the deletion markers that they all
+   * leave behind.
    */
   readonly #unfinished = new Map<string, Unfinished>();
   /**
-   * The build of the sorted index from which `#unfinished` was completely loaded. Undefined if that map may lack
-   * entries, so that the next check must scan the sorted index.
+   * Set when `#unfinished` has all of the sorted index's entries for registers with an intent or an outbox. The value
+   * is the index's `Build` at that time, which is replaced if the index is lost. Undefined if the map may lack entries,
+   * so that the next periodic check must scan the index.
    */
   #loaded: Build | undefined;
   readonly #scope: Scope;
@@ -109,8 +117,9 @@ export class Upkeep {
   }
 
   /**
-   * Makes the next check reload the unfinished intents and outboxes from the sorted index. Call it when those entries
-   * may have changed without a write that reported them.
+   * Makes the next periodic check scan the sorted index for registers with an intent or an unpublished outbox, instead
+   * of relying on the list in memory. Call it when those index entries may have changed other than by a write, such as
+   * by a rollback on a full disk.
    */
   reload(): void {
     this.#loaded = undefined;
@@ -133,7 +142,8 @@ export class Upkeep {
     for (;;) {
       yield* this.#pacing.rest(LOOK_MS, IDLE);
       yield* this.#load();
-      // Iterate over a copy, because entries that appear during this check belong to the next one.
+      // Iterate over a copy, so that a register which gets an intent or an outbox during this loop is left to the next
+      // periodic check.
       for (const each of Array.from(this.#unfinished.values())) yield* this.#attendTo(each);
     }
   }
@@ -165,8 +175,9 @@ export class Upkeep {
     if (place < 0 || unfinished.looks++ <= place * LOOKS_FOR_EACH_OWNER) return;
     this.visit(id);
     if (unfinished.looks % LOOKS_FOR_EACH_OWNER !== 0) return;
-    // Several reads of the register have not made the entry go away. It may be stale, or it may have left the sorted
-    // index without a write that reported it.
+    // The register has been read several times to finish its intent or outbox, but is still listed in `#unfinished`.
+    // Either its entry in the sorted index is stale, or that entry was removed without this class being told. Check for
+    // both.
     yield* entryCheck.removeIfStale(placements.keyOf(id), entry);
     const found = yield* wait<readonly Uint8Array[] | undefined>((done) => storage.range(spanAt(entry), 1, done));
     if (found?.length === 0 && this.#unfinished.delete(entryText(entry))) this.reload();
@@ -180,8 +191,9 @@ export class Upkeep {
       if (this.#reading >= READS_AT_ONCE) return;
       this.#waiting.delete(hash);
       this.#reading++;
-      // Read through the proposer, so that a round runs. The state on this node may never have been chosen, and a read
-      // without a round would not replace it.
+      // Read through the proposer, so that a consensus round runs. The state that this node stores, for example with an
+      // intent, may never have been chosen. A round replaces it with the chosen state, whereas a direct read from the
+      // owners would leave it in place.
       registers.run(
         id,
         { function: READ, argument: undefined },
@@ -189,8 +201,8 @@ export class Upkeep {
         (outcome) => {
           const seen = outcome.ok && outcome.value.kind === "shown" ? outcome.value.seen : undefined;
           if (seen?.content.intent !== undefined) this.onIntent(id, seen);
-          // Continue from a timer, because a read may complete synchronously, and the stack would then grow with each
-          // one.
+          // Start the next queued read from a timer. A read may complete synchronously, and the stack would then grow
+          // with each register that is read.
           this.#scope.after(0, () => {
             this.#reading--;
             this.#readOn();

@@ -1,6 +1,6 @@
 /**
- * Counts the owners' responses to one prepare, read round or accept, until a majority has agreed or no majority is
- * possible any more.
+ * Counts the owners' responses to one request of a proposer: for their promises, for their states of a key, or for
+ * their votes. The count ends when a majority has agreed, or no majority is possible any more.
  */
 import { NO_BALLOT, compareBallots, compareTerms, type Ballot, type Term } from "../../consensus/ballot.js";
 import { Poll } from "../../consensus/majorities.js";

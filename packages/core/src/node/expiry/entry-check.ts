@@ -29,8 +29,9 @@ export interface EntryCheckOptions {
 }
 
 /**
- * Limits for the search for stale entries. Before a search, the job waits `delayMs` to collect more keys, and
- * `msForEntry` longer for each entry that the previous search scanned. One search covers at most `keysMax` keys.
+ * When a damaged record is replaced, its entries for expiries and conflicts stay in the sorted index, and a background
+ * search must scan all such entries to remove them. Before each search, the job waits `delayMs` to collect more keys,
+ * and `msForEntry` longer for each entry that the previous search scanned. One search covers at most `keysMax` keys.
  */
 const SEARCH = { delayMs: 1_000, msForEntry: 0.05, keysMax: 65_536 };
 
@@ -39,13 +40,16 @@ export class EntryCheck {
   readonly #names: BucketNames;
   readonly #scope: Scope;
   readonly #pacing: Pacing;
-  /** The hashes of the keys whose stale entries the next search looks for. */
+  /**
+   * The hashes of the keys whose damaged records were replaced, and which may have left stale entries in the sorted
+   * index. The next background search looks for those entries.
+   */
   #sought = new Set<bigint>();
   readonly #hasSought = new Signal();
 
   /**
-   * Starts the background task right away, because a write may replace a damaged record even before the node has
-   * started.
+   * Starts the background search for stale index entries right away, without waiting for the node to start. Such
+   * entries arise when a write replaces a damaged record, which can happen even before then.
    */
   constructor(options: EntryCheckOptions, scope: Scope) {
     this.#options = options;
@@ -102,8 +106,8 @@ export class EntryCheck {
         pauseMs += SEARCH.msForEntry;
         if (sought.has(key.hash)) yield* this.removeIfStale(key, entry);
       }
-    // Always count again, because entries that the damaged record and its replacement have in common were counted
-    // twice.
+    // Have the expired keys and conflicts counted again, even if no entry was removed. They are counted from the index
+    // entries, and an entry that both the damaged record and its replacement have was counted twice.
     onMended();
     yield* this.#pacing.rest(Math.round(pauseMs), "further keys to search for");
   }
@@ -113,8 +117,8 @@ export class EntryCheck {
     const wrong = yield* wait<Uint8Array[]>((done) =>
       replica.hold(key, (held, release) => {
         const { base } = order;
-        // Run the comparison outside any scope, so that it completes and releases the record even if the node is
-        // stopped.
+        // The record is locked while it is compared with its index entries. Run the comparison outside this job's
+        // `Scope`, so that stopping the node does not cancel it and leave the record locked.
         run(this.#wrongEntries(key, held, suspect), (found) => {
           release();
           done(order.base === base ? found : []);

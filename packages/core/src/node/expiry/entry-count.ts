@@ -25,8 +25,9 @@ export class EntryCount {
   readonly #names: BucketNames;
   readonly #scope: Scope;
   /**
-   * The scope of the last completed count. That count is kept up to date and reported until a new one has caught up
-   * with the present.
+   * The `Scope` of the background task whose counts of expired keys and conflicts the node currently reports. When they
+   * are counted again from scratch, this task keeps its counts up to date until the new one has caught up with the
+   * present.
    */
   #shown: Scope | undefined;
   #isCounting = false;
@@ -43,8 +44,8 @@ export class EntryCount {
   }
 
   /**
-   * Schedules a new count from scratch. Call it when entries have changed without a write, or when the clock has gone
-   * back.
+   * Schedules counting the expired keys and conflicts again from scratch. Call it when their entries in the sorted
+   * index have changed other than by a write, or when the clock has gone back.
    */
   recount(): void {
     this.#isInDoubt = true;
@@ -68,8 +69,9 @@ export class EntryCount {
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);
-        // Report only registers that expire after the count has caught up. Earlier ones are left to the garbage
-        // collector, because just after a restart the other owners may not be known yet.
+        // Have a register's expired value deleted only if it expires after this count has caught up with the present.
+        // Values that expired earlier are left to the garbage collection of tombstones, because just after a restart
+        // the other owners may not be known yet.
         if (this.#shown === scope && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
       },
       onChange: (entry, isAdded) => this.#add(partitions, entry, isAdded ? 1 : -1),
@@ -95,7 +97,9 @@ export class EntryCount {
     partitions.set(partition, counts);
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
     if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
-    // An entry in `open` starts these conditions, and an expiry can only end them, so an expiry's entry is subtracted.
+    // A key gets these three properties, which all concern concurrent versions, from its entry in the space `open`. An
+    // expiry can only end them, for example when one of two siblings expires. So an expiry's entry (`open` is
+    // undefined) counts with the opposite sign.
     for (const trait of ["conflict", "disputed", "hidden"] as const)
       if ((bits & traits[trait]) !== 0) counts.add(bucket, trait, open === undefined ? -by : by);
   }

@@ -1,7 +1,9 @@
 /**
- * Follows the expiry entries in a span of the sorted index, and reports each one once, when its time has come. Entries
- * of the space `open` (conflicts, intents and outboxes) have no time, and are reported at once. The cursor keeps only a
- * time and a position, and reads nothing until the next expiry is due (I569).
+ * Reports when values expire, by following the entries for expiry times in a span of the sorted index. Each entry is
+ * reported once, when its time has come. The span may also cover the space `open`, whose entries stand for conflicts,
+ * intents and outboxes. Those have no time, and are reported at once.
+ *
+ * The cursor keeps only a time and a position, and reads nothing until the next expiry is due (I569).
  */
 import { compareBytes } from "../../base/bytes.js";
 import { IDLE, Signal, waitFor, type Task } from "../../base/task.js";
@@ -21,10 +23,16 @@ export interface CursorParts {
 
 export interface CursorTask {
   readonly span: Span;
-  /** Entries that are due up to this time count as already reported. With -1, all entries are reported. */
+  /**
+   * The cursor starts after this time: index entries for expiries up to then are not reported. With -1, all entries are
+   * reported.
+   */
   readonly afterMs: number;
   readonly onPassed: (entry: Uint8Array) => void;
-  /** Called when a write adds or removes an entry that the cursor has already passed. */
+  /**
+   * Called when a write adds or removes an index entry whose expiry time the cursor has already passed. `onPassed` is
+   * not called for such an entry any more.
+   */
   readonly onChange?: (entry: Uint8Array, isAdded: boolean) => void;
   /** Called each time the cursor has reported all entries that are due by now. */
   readonly onCaughtUp?: () => void;
@@ -36,21 +44,26 @@ export interface CursorTask {
  */
 const LOOK_MS = 250;
 /**
- * The pause after a pass, for each seek that it needed. A pass seeks once in each section (*lane*) of each bucket, so
- * with many buckets, passes become rarer instead of using all the CPU.
+ * The cursor finds due expiries in passes over the sorted index. A pass needs one seek for each bucket and each kind of
+ * expiry (*lane*). After a pass, the cursor pauses this long for each of those seeks. So with many buckets, passes
+ * become rarer instead of using all the CPU.
  */
 const PAUSE_FOR_SEEK_MS = 2;
 
 export class ExpiryCursor {
   readonly #pacing: Pacing;
   /**
-   * The cursor has reported all entries that are due up to `#doneMs`. The running pass covers those due up to
-   * `#untilMs`, and has reported the ones that sort before `#cut`.
+   * The cursor has reported all index entries whose expiry time is `#doneMs` or earlier. Its current pass over the
+   * index reports those with later times up to `#untilMs`, and has done so for the entries that sort before the
+   * position `#cut`.
    */
   #doneMs: number;
   #untilMs: number;
   #cut: Uint8Array;
-  /** A lower bound of the time of the next entry that is due after `#untilMs`. */
+  /**
+   * A lower bound of the next expiry time after `#untilMs`, the time up to which expiries are being reported. The
+   * cursor need not read the index again before then.
+   */
   #nextMs = Infinity;
   /**
    * The entries that writes have added or removed during the running read of the index, which may or may not reflect
@@ -114,8 +127,9 @@ export class ExpiryCursor {
   }
 
   /**
-   * Reports the entries from the position `#cut` on that are due by `#untilMs`. Returns the number of seeks that it
-   * needed, or undefined if the index could not be read.
+   * Reads the sorted index from the position `#cut` on, and reports the entries whose expiry time is at most
+   * `#untilMs`, unless they were reported before. Returns how often it had to seek past other entries, or undefined if
+   * the index could not be read.
    */
   *#pass(): Task<number | undefined> {
     const { order } = this.parts;

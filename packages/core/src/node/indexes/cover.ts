@@ -126,8 +126,9 @@ export class Cover {
     this.#isBuilding ||= isBuilding;
     if (reply.kind === "candidates-said" && !isBuilding) {
       this.#answers.set(member, reply);
-      // Count only the owners that serve reads. While a partition moves, an old and a new owner may both have it, and
-      // yet both have missed the same write.
+      // Count the member's response toward a partition's read quorum only if the member serves reads for that
+      // partition. While a partition moves, an old and a new owner may both have its data, and yet both have missed the
+      // same write.
       this.#readers.forEach((readers, partition) => {
         if (readers.includes(member))
           this.#missing[partition] = (this.#missing[partition] as number) - covers(reply, partition);
@@ -135,7 +136,8 @@ export class Cover {
     }
     if (this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
     if (this.#waiting === 1 || isBuilding) this.#askRest();
-    // Ask again without a pause. The member has already waited for its build before it responded.
+    // If the member is still building the index, ask it again at once. No pause is needed, because a member waits a
+    // while for its build to finish before it sends such a response.
     if (isBuilding && this.waits()) this.#askAll([member]);
     if (--this.#waiting === 0) this.#giveUp();
   }

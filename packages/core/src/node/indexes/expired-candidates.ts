@@ -29,8 +29,9 @@ const READS_AT_ONCE = 16;
 const READS_MAX = 1_024;
 
 /**
- * Returns the response `said` without its expired documents. Only the first match is checked at first, and the others
- * only if that one has expired. So a page without expired documents costs just one extra read.
+ * Returns `said`, this node's list of possible matches for an index query, without the documents that have expired.
+ * Only the first match is checked at first, and the others only if that one has expired. So a list without expired
+ * documents costs just one extra read.
  */
 export function* withoutExpired(
   { environment, placements, replica }: ExpiredCandidatesParts,
@@ -56,8 +57,8 @@ export function* withoutExpired(
     areExpired.push(...(yield* all(next.map(hasExpired))));
   }
   const more = said.more || areExpired.length < positions.length;
-  // If more matches follow, keep the last position even if it has expired, because the requesting member continues
-  // after it.
+  // If more matches follow, keep the last match in the response even if it has expired. The member that sent the query
+  // needs its position, because the next request continues after it.
   if (more) areExpired[areExpired.length - 1] = false;
   return { ...said, positions: positions.filter((_, at) => areExpired[at] === false), more };
 }

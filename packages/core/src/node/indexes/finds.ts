@@ -52,8 +52,9 @@ export class Finds {
     takePage(this.parts, { bucket, limit, bytesMax, r }, options, answer, {
       plan: (kind) => {
         const planned = this.#plan(asked, kind);
-        // This member may have missed a change to the bucket's indexes. `unconfirmed` makes it catch up with a majority
-        // before the request is refused (I520).
+        // The query may seem invalid only because this member has missed a change to the bucket's indexes. So mark the
+        // failure as `unconfirmed`, which makes this member catch up with a majority of the members before it refuses
+        // the query (I520).
         if (!planned.ok) return unconfirmed(planned);
         return ok((search = planned.value));
       },
@@ -62,8 +63,10 @@ export class Finds {
   }
 
   /**
-   * Returns the index definition with which this query verifies its matches. If the query has numbers that need an
-   * exact comparison, the definition gives no index keys for a document that fails it, so that document is left out.
+   * Returns the index definition with which each document that the query has read is checked for being a match. Usually
+   * that is the index's own. But an index stores numbers as doubles, so a query for a number with more digits needs an
+   * exact comparison too. The returned definition then gives no index keys for a document that fails that comparison,
+   * which leaves the document out.
    */
   #checkOf(read: PageRead, { index: { definition }, exact }: Search, { digits }: FindQuery): IndexDefinition {
     if (exact.length === 0) return definition;
@@ -95,8 +98,9 @@ export class Finds {
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
     const bounds = boundsOfFilter(asked);
     const exact = exactBoundsOf(asked, index);
-    // A number below the exclusive `end` may round to the same double as `end`. So extend the span to include that
-    // double, and leave the rest to the exact comparison.
+    // The index stores numbers as doubles, and a number just below the query's exclusive upper bound `end` may round to
+    // the same double as `end`. So extend the range to include that double. The exact comparison of each match then
+    // drops the numbers that are not below `end`.
     if (exact.some((bound) => bound.kind === "end")) bounds.end += "+";
     const query = { bucket, index: peerIdOf(index.definition), key, equal, ...bounds, reverse, limit };
     // Tie cursors to the index's paths rather than its ID, so that a cursor stays valid when the merge rules change.

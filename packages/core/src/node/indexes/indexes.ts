@@ -60,8 +60,8 @@ interface Candidate {
 
 const NO_PAGE = ok({ items: [], cursor: null });
 /**
- * The most candidates that one page examines in a query of this node's own index (`IndexQuery.own`). Most of them may
- * be in partitions that other members handle.
+ * The most index entries that are examined for one page, when background work queries only this node's own index
+ * (`IndexQuery.own`). Such a query skips the partitions that other members handle, and most entries may be in those.
  */
 const OWN_CANDIDATES = 512;
 /** The most items in one batched read. This many IDs fit into one message, even at their maximum length. */
@@ -199,8 +199,8 @@ export class Indexes implements IndexReads {
       return this.parts.own.handle(askOf(query, span, OWN_CANDIDATES), (said) =>
         take(ok(new Map([[this.parts.environment.self, said]]))),
       );
-    // Members respond for a deleted index as they do for one that they are still building. So stop waiting for them
-    // once the index is no longer defined.
+    // `waits` says whether to keep asking a member that reports the index as not built yet. A member reports the same
+    // for an index that was deleted, so stop asking once the bucket no longer has the index.
     const waits = (): boolean => this.#definitionOf(query) !== undefined;
     new Cover(this.parts, read, askOf(query, span, limit), waits, take).start(
       key === undefined ? undefined : this.#keyOf(read, key).partition,
@@ -208,8 +208,9 @@ export class Indexes implements IndexReads {
   }
 
   /**
-   * Wraps `source` for one round, so that the candidates which the page needs next are read in a batch, with one
-   * message to each member, rather than one by one.
+   * Wraps `source`, which tells the page how to check the possible matches (`Candidate`) that the members have returned
+   * in `answers`. With the wrapper, the items that the page needs next are read in a batch, with one message to each
+   * member, rather than one by one.
    */
   #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
     const { placements, mayNameItems } = this.parts;
@@ -228,8 +229,9 @@ export class Indexes implements IndexReads {
         let at = from;
         for (; at < candidates.length && asked.length < Math.min(wanted, TOGETHER_MAX); at++)
           if (source.known(candidates[at] as Candidate) === undefined) asked.push(candidates[at] as Candidate);
-        // Skip the batch unless a quorum returned its first candidate. An owner that has missed writes may return a
-        // long run of stale candidates, and each would be read twice: in the batch, and then individually (I1106).
+        // Read these possible matches in a batch only if the first of them was returned by a quorum of its owners. An
+        // owner that has missed writes may return a long run of stale matches. The owners would disagree on each, so it
+        // would be read twice: in the batch, and then individually (I1106).
         if (asked.length < 2 || !isNamedByQuorum(asked[0] as Candidate)) return done();
         tried = at;
         const ids = asked.map(({ id }) => id);
@@ -246,8 +248,9 @@ export class Indexes implements IndexReads {
   }
 
   /**
-   * Merges the members' candidates into one sorted list without duplicates. If some responses were truncated, the list
-   * ends at `cut`, the earliest of their ends, because beyond it that member's candidates are unknown.
+   * Merges the index positions that the members have returned into one sorted list without duplicates. A member's
+   * response may have been truncated, and what that member has beyond its end is unknown. So the list stops at the
+   * earliest end of any truncated response, which is returned as `cut`.
    */
   #merge(span: Span, answers: readonly CandidatesSaid[]): { positions: Uint8Array[]; cut: Uint8Array | undefined } {
     const lasts = answers.map(({ positions, more }) => (more ? positions.at(-1) : undefined));
@@ -282,8 +285,9 @@ export class Indexes implements IndexReads {
       idOf: ({ id }) => id,
       known: ({ id }) => (isUnder(id, read.order.prefix) && isInSegment(id) && !isSkipped(id) ? undefined : null),
       confirms: ({ position }, item) => {
-        // The item has siblings, and a change of the merge rules has replaced the index during the query. The client
-        // would merge them by the new rules, perhaps to a value that does not match, so the page fails (I1012).
+        // Fail the page if the item has siblings, and the bucket's merge rules have changed during the query, which
+        // replaces the index. The match would be checked by the old rules, but the client would merge the siblings by
+        // the new ones, perhaps to a value that does not match (I1012).
         if (item.value === undefined && this.#definitionOf(query) === undefined) {
           read.answer(NOT_BUILT);
           return false;

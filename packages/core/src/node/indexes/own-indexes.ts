@@ -100,8 +100,9 @@ export class OwnIndexes implements OwnIndexEntries {
     this.#candidates(ask, (said) => {
       if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
       const sum = this.#sumOf(partition, group) === before ? before : undefined;
-      // Flush before vouching for the result. An index entry disappears before the vote that removes it is fsynced, and
-      // a power failure or a full disk would bring it back.
+      // Wait for an fsync before confirming that the list of matches lacks no item. When this node votes for a write
+      // that removes an index entry, the entry disappears before the vote is on disk. A power failure or a full disk
+      // could still undo the vote, and bring the entry back.
       storage.apply({}, (error) => {
         const stands =
           error === undefined && rollbacks === replica.writer.rollbacks && epoch === placements.of(partition).epoch;
@@ -142,8 +143,8 @@ export class OwnIndexes implements OwnIndexEntries {
     if (build === undefined) return done(NOT_BUILT);
     const { head } = build;
     const span = { from: concat(head, ask.from), to: concat(head, ask.to), reverse: ask.reverse };
-    // This node may gain or lose a partition during the read. So it reports only those as covered that it has both
-    // before and after.
+    // The response says for which partitions its matches are complete (`covered`). This node may gain or lose a
+    // partition while it reads the index, so it names only those that it has both before and after the read.
     const before = this.#covered(build);
     order.read(build, span, ask.limit + 1, (found) => {
       if (found === undefined) return done(NOT_BUILT);

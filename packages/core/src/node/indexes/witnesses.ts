@@ -1,10 +1,10 @@
 /**
- * Asks the owners of one key for the possible matches of a strongly consistent query of a local index, such that no
- * item can be missing (I575).
+ * Collects the possible matches for a strongly consistent query of a *local* index, which covers the items of a single
+ * key. It asks that key's owners in such a way that no matching item can be missing (I575).
  *
- * An arbitrary majority would not be enough. One of its members may have missed an item, while on the other, a write
- * that is never chosen has removed the item's index entry. So either the members of the majority have identical records
- * for the key, or all owners must respond.
+ * An arbitrary majority would not be enough. Of two owners, one may have missed an item, while on the other, a proposed
+ * write that is never chosen has removed the item's index entry. So either a majority of the owners has identical
+ * records for the key, or all owners must respond.
  */
 import { majorityOf } from "../../consensus/majorities.js";
 import { partitionOfGroup } from "../../ordering/item-positions.js";
@@ -15,8 +15,9 @@ import type { NoReply } from "../rpc/calls.js";
 import type { CoverParts } from "./cover.js";
 
 /**
- * How often the owners are asked before giving up. While one owner is down, a write that has reached only one of the
- * other two makes them differ for a moment.
+ * How often a key's owners are asked for their index matches, until a majority with identical records responds.
+ * Repeating helps while one of three owners is down: a write that has so far reached only one of the other two makes
+ * them differ for a moment.
  */
 const ATTEMPTS = 4;
 
@@ -57,8 +58,8 @@ export function askWitnesses(
       const { sum } = reply.witness;
       answers.push(reply);
       const agreeing = answers.filter(({ witness }) => sum !== undefined && witness?.sum === sum);
-      // Use only the agreeing majority. An owner that differs from it may return many items whose deletes it has missed
-      // (I1106).
+      // Once a majority of the owners has identical records, use only their matches. An owner that differs from them
+      // may return many items whose deletes it has missed, and each would have to be read (I1106).
       if (agreeing.length >= needed) return end(agreeing);
       if (answers.length === named.reads.length) return end(answers);
     }

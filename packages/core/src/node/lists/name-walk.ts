@@ -17,7 +17,10 @@ const AFTER_MISS_ITEMS = 16;
 
 export class NameWalk extends Walk {
   stopsAtMiss = false;
-  /** How many results the page had when an item last turned out to be deleted or expired. */
+  /**
+   * How many keys the page had when an item that the owners returned last turned out to be deleted or expired. The
+   * further the page has grown since, the more items the next request asks for.
+   */
   #missedAt = -Infinity;
 
   /** `isOfKeys` says that the list has each key of an ordered bucket once, instead of every item. */
@@ -34,8 +37,9 @@ export class NameWalk extends Walk {
     const { ask } = super.asking();
     const jumps = (this.stopsAtMiss = this.isOfKeys && misses === 0);
     if (this.isOfKeys && !jumps) this.#missedAt = count;
-    // Everything that the owners sent after a deleted item is discarded. So after one, ask for few items, and let the
-    // limit grow again with the results.
+    // When the owners return only one item of each key, and one of those turns out to be deleted, the rest of their
+    // responses is discarded. To waste little if that happens again, ask for few items after a deleted one, and for
+    // more as the page gains results.
     const limit = Math.min(ask.limit, AFTER_MISS_ITEMS + misses + 2 * (count - this.#missedAt));
     return { ask: { ...ask, kind: "names", limit, jumps } };
   }

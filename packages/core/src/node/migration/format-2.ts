@@ -27,7 +27,8 @@ export class Format2Records {
     readonly partitions: number,
   ) {
     this.#encoder = new RecordEncoder(primitives);
-    // An empty secret will do, because it is needed only for causal contexts.
+    // `States` takes the cluster's secret only to authenticate causal contexts. Converting records creates none, so an
+    // empty secret will do.
     this.#states = new States(primitives, new Uint8Array());
   }
 
@@ -56,11 +57,11 @@ export class Format2Records {
       key: new Uint8Array(key),
       value: this.#encoder.encode(hash, record).slice(),
       digest: treeDigest(record),
-      // Compute the record's summary for the store's index again, because format 2 did not flag a value that is
-      // concurrent with a delete.
+      // The store's index keeps a one-byte summary of each record (its `mark`). Compute that again, because in format 2
+      // it did not flag a value that is concurrent with a delete.
       mark: markOf(this.#states.summary(key, body)),
-      // Use the bucket's number (`tag`) only if that is already on disk. Otherwise the same number might later be given
-      // to another bucket.
+      // A record's `tag` is a small number that stands for its bucket. Use it only if the assignment of that number to
+      // this bucket is already on disk. Otherwise the same number might later be given to another bucket.
       tag: tags.factFor(tag) === undefined ? tag : NO_TAG,
       isCold: true,
     };
@@ -68,10 +69,11 @@ export class Format2Records {
 }
 
 /**
- * Returns a format-2 state without its list of past operations, or undefined if it has no such list or is malformed.
+ * In data directories of format 2, a key's state ends with a list of earlier writes (*past operations*). Returns the
+ * state `body` without that list, or undefined if it has no such list or is malformed.
  *
- * The operations are simply dropped, rather than attached to a version as the writes that it replaced. Two replicas may
- * know different ones, and would then store different bytes for the same dot (I5).
+ * The list is simply dropped, rather than stored in a version as the writes that this version has replaced. Two
+ * replicas may have different lists, and would then store different bytes for the same dot (I5).
  */
 function withoutPastOperations(primitives: Primitives, body: Uint8Array): Uint8Array | undefined {
   try {

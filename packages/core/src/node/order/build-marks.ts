@@ -1,7 +1,7 @@
 /**
- * *Build marks*: persistent notes that say how far the sorted index, and each secondary index in it, has been built.
- * They are stored as entries of the sorted index itself. So if that is lost, they are lost with it, and a node never
- * believes that it has an index which is gone (I557).
+ * *Build marks* are small records on disk that say how far the sorted index, and each secondary index in it, has been
+ * built. They are stored as entries of the sorted index itself. So if the sorted index is lost, the marks are lost with
+ * it, and a node never believes that it has an index which is gone (I557).
  */
 import { Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { wait, type Task } from "../../base/task.js";
@@ -22,9 +22,9 @@ const markKinds = ["reached", "built", "retired", "damaged", "begun"] as const;
 
 export interface BuildMark {
   /**
-   * `counted` and `index` identify the index: the name under which the node counts the bucket's keys (see `countedAs`),
-   * and the index's ID. Both are empty for the base of the sorted index, the entries that do not belong to a secondary
-   * index.
+   * `counted` and `index` say which secondary index this progress record is about. `counted` is the bucket's name
+   * combined with its kind of keys (see `countedAs`), and `index` is the index's ID. Both are empty if the record is
+   * about the rest of the sorted index: the entries that belong to no secondary index.
    */
   readonly counted: string;
   readonly index: string;
@@ -35,7 +35,10 @@ export interface BuildMark {
 
 export interface FoundMarks {
   readonly marks: readonly BuildMark[];
-  /** How often the sorted index had been lost (`Storage.orderLosses`) when the marks were read. */
+  /**
+   * The store's count of how often it has lost the sorted index to damage (`Storage.orderLosses`), at the time when
+   * `marks` were read from that index. If the count has grown since, the progress that `marks` record is void.
+   */
   readonly losses: number;
 }
 

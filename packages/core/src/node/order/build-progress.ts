@@ -7,14 +7,17 @@ import type { Build, Builds } from "./builds.js";
 
 export class BuildProgress {
   /**
-   * Set to the current `builds.base` once all indexes that clients query have been completely built. From then on,
-   * newly defined indexes do not make the node unready. If the sorted index is lost, `builds.base` is replaced, and
-   * readiness waits again.
+   * Records that all indexes which clients query have once been completely built. From then on, building a newly
+   * defined index does not make the node report that it is not ready.
+   *
+   * The value is the object `builds.base` at that time. If the sorted index is lost, that object is replaced, and the
+   * node is again not ready until it has rebuilt its indexes.
    */
   #served: Build | undefined;
   /**
-   * The build's progress, from 0 to 1, when the disk was last seen full. The build counts as out of space until it gets
-   * further, because the disk may accept small writes and still refuse a step of the build.
+   * How far the index build had got, from 0 to 1, when the disk was last seen full. The build is reported as waiting
+   * for disk space until it gets further than that, because a nearly full disk may accept small writes and still refuse
+   * the build's next batch.
    */
   #fullAt: number | undefined;
 
@@ -24,8 +27,8 @@ export class BuildProgress {
   ) {}
 
   /**
-   * The progress of the least advanced of the `unfinished` builds, or undefined if there are none. If readiness waits
-   * for some of them, only those count.
+   * Returns the progress of the least advanced of the `unfinished` index builds, or undefined if there are none. If
+   * some of them keep the node from being ready for requests, only those are considered.
    */
   look(unfinished: readonly Build[]): OrderProgress | undefined {
     const { base } = this.builds;

@@ -32,19 +32,27 @@ export interface BuilderOptions {
 
 type Marked = readonly [Build, BuildMark];
 
-/** What one step of a build has found by reading a run of records. */
+/**
+ * An index is built in steps, each of which reads the next few stored records. This is what one step has found: the
+ * index entries of those records, and which records were damaged.
+ */
 interface Read {
   readonly entries: readonly Uint8Array[];
-  /** For each damaged record, a mark that says that the record lacks its entries in a build. */
+  /**
+   * For each record that could not be read, and each index that therefore lacks its entries, a `BuildMark` to store. It
+   * makes the builder try that record again later.
+   */
   readonly damaged: readonly Marked[];
-  /** The hash at which the next step begins. Undefined after the last record. */
+  /** The key hash of the record at which the next step of the build begins. Undefined if all records have been read. */
   readonly next: bigint | undefined;
 }
 
 /** What one step of the builder writes to the sorted index, in one batch. */
 interface Change {
   /**
-   * The value of `#rollbacks` before the step read anything. If that has changed since, the step must not be written.
+   * How often the store had rolled back writes or lost the sorted index (`Builder.#rollbacks`) before this step read
+   * its records. If that count has grown since, what the step has read may be stale, and this change must not be
+   * written.
    */
   readonly rollbacks: number;
   readonly removed?: readonly Uint8Array[];
@@ -53,7 +61,7 @@ interface Change {
   readonly onSaved?: (() => void) | undefined;
 }
 
-/** How often an idle builder checks whether the buckets' index definitions require new work. */
+/** How often the index builder, while it has nothing to do, checks whether a bucket has gained or lost an index. */
 const LOOK_MS = 1_000;
 /** The longest pause before a step is tried again after the disk has refused it. The pause grows with each refusal. */
 const REFUSED_PAUSE_MAX_MS = 10_000;
@@ -107,8 +115,9 @@ export class Builder {
   }
 
   /**
-   * Reads the next records, and returns their index entries together with the new progress of `builds`. These builds
-   * have all reached the same hash, so they share one read.
+   * Reads the next few stored records, and returns what must be written for them: their index entries, and the new
+   * progress of each of the `builds`. Records are read in the order of their key hashes, and these builds have all
+   * reached the same hash, so they can share one read.
    */
   *#advance(builds: readonly Build[]): Task<Change> {
     const rollbacks = this.#rollbacks;
@@ -120,8 +129,9 @@ export class Builder {
   }
 
   /**
-   * Reads again the records that were damaged when a build passed them. For the first one that has since been repaired,
-   * overwritten or deleted, it returns a change that adds its entries and removes its `damaged` mark.
+   * Reads again the records that were damaged when an index build came to them, and that therefore lack their index
+   * entries. For the first one that has since been repaired, overwritten or deleted, it returns a change that adds its
+   * entries, if any, and removes the stored note of the damage (its `damaged` mark).
    */
   *#recheck(builds: readonly Build[]): Task<Change | undefined> {
     const marks = builds.flatMap((build) =>
@@ -132,7 +142,8 @@ export class Builder {
       const { entries, damaged } = yield* this.#read([build], mark.hash, mark.hash);
       const forget = (): void => void build.damaged.delete(mark.hash);
       if (damaged.length === 0) return { rollbacks, removed: this.#encoded([mark]), entries, onSaved: forget };
-      // The record is still damaged. Move its mark to the end of the map, so that the other marks are checked too.
+      // The record is still damaged. Only the first few damaged records of a build are checked each time, so move this
+      // one to the end of `build.damaged`, to let the others be checked too.
       forget();
       build.saved(mark);
     }
@@ -162,11 +173,12 @@ export class Builder {
   }
 
   /**
-   * Reads one step's worth of records, with hashes between `from` and `to`, and computes their entries for `builds`.
+   * Reads as many stored records as fit into one step of an index build, with key hashes between `from` and `to`, and
+   * computes their entries in the indexes of `builds`.
    *
    * Keys that are written during the read are left out, because such a write adds all of the key's entries itself
-   * (entry-writer.ts). Writes do that only while this task runs, so the caller must store the result before it yields
-   * again.
+   * (entry-writer.ts). Writes do that only while this task runs. So the caller must pass the result to the store before
+   * it waits for anything, or a later write could make the result stale.
    */
   *#read(builds: readonly Build[], from: bigint, to: bigint): Task<Read> {
     const { environment, storage, replica, stats, tags, entries } = this.#options;
@@ -186,7 +198,8 @@ export class Builder {
       if (record === undefined) noteDamage(hash, tags.tagFor(id));
       else found.push({ hash, id, own: entries.entriesIn({ partition, hash, id }, record, builds) });
     };
-    // A step continues into the following partitions until it is full, so that a small bucket needs only a few steps.
+    // Scans one partition after another, until `take` says that this step of the build has read enough records. A step
+    // that stopped at the end of each partition would make even a small bucket need many steps.
     function* scanPartitions(take: (record: StoredRecord) => boolean): Task<Scanned> {
       let hasRoom = true;
       const each = (record: StoredRecord): boolean => (hasRoom = take(record));
@@ -231,8 +244,8 @@ export class Builder {
   }
 
   /**
-   * Pauses the builder for `delayMs`, or until there is new work. New work is signaled in the middle of a write, so
-   * even then the builder continues from a timer, after that write.
+   * Pauses the index builder for `delayMs`, or until there is a new index to build or to remove. That event can be
+   * signaled in the middle of a write, so the builder then continues from a timer, after that write.
    */
   *#rest(delayMs: number, what: string | undefined): Task {
     const { environment, builds } = this.#options;
@@ -245,7 +258,7 @@ export class Builder {
 
   /**
    * A counter that increases whenever a full disk makes the store roll back writes, and whenever the sorted index is
-   * lost.
+   * lost. If it changes while the builder reads records, what the builder has read may be stale.
    */
   get #rollbacks(): number {
     return this.#options.replica().writer.rollbacks + this.#options.storage.orderLosses;

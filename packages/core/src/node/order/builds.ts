@@ -16,13 +16,20 @@ import type { BuildMark, FoundMarks } from "./build-marks.js";
 import type { KeptIndex } from "./index-entries.js";
 
 export class Build {
-  /** The build's last progress mark that is on disk (`reached` or `built`). Undefined if it has saved none. */
+  /**
+   * How far the index is built, as last saved on disk: up to a key hash (`reached`), or completely (`built`). Undefined
+   * if no progress has been saved.
+   */
   progress: BuildMark | undefined;
-  /** For each record that was damaged when the build read it, by key hash, the mark on disk that says so. */
+  /**
+   * The records that lack their entries in this index because they were damaged when the build read them. The map is
+   * keyed by key hash, and has the `BuildMark` that records the damage on disk.
+   */
   readonly damaged = new Map<bigint, BuildMark>();
   /**
-   * Whether the index was dropped. `unsaved` means that this is not yet recorded on disk, so each write to the bucket
-   * must include the `retired` mark in its batch.
+   * Whether the index was dropped, so that writes no longer maintain it. With `unsaved`, that fact is not on disk yet.
+   * Each write to the bucket must then store it (as a `retired` mark) in its own batch, or after a crash the outdated
+   * index would count as valid.
    */
   retired: "no" | "unsaved" | "saved" = "no";
   /** The byte prefix that all entries of this index have in the sorted index. */
@@ -72,7 +79,10 @@ export class Build {
 export interface BucketIndexes {
   readonly counted: string;
   readonly definitions: readonly IndexDefinition[];
-  /** The indexes that writes must keep up to date, whether or not they are fully built. */
+  /**
+   * The bucket's secondary indexes that every write must keep up to date, whether or not they are fully built. Dropped
+   * indexes are not among them.
+   */
   readonly kept: readonly (KeptIndex & { readonly build: Build })[];
   /** The builds of all the bucket's indexes, including dropped ones whose entries are still being removed. */
   readonly builds: readonly Build[];
@@ -93,7 +103,10 @@ export class Builds {
   readonly #buckets = new Map<string, BucketIndexes>();
   #base: Build;
   #losses: number;
-  /** Wakes the builder when there is something to build or to remove. */
+  /**
+   * Wakes the background job that builds indexes (builder.ts) when there is an index to build, or a dropped one to
+   * remove.
+   */
   readonly work = new Signal();
 
   constructor(options: BuildsOptions) {
@@ -150,13 +163,19 @@ export class Builds {
     return indexes;
   }
 
-  /** All builds on this node: first that of the sorted index's base, and then those of the secondary indexes. */
+  /**
+   * The state of every index build on this node, finished or not. The first is for the entries of the sorted index that
+   * every record has (`base`), and the others are for the secondary indexes.
+   */
   all(): Build[] {
     const names = new Set([...this.#options.buckets.configured(), ...this.#buckets.keys()]);
     return [this.base, ...[...names].flatMap((bucket) => this.of(bucket).builds)];
   }
 
-  /** Forgets the build of a dropped index, once all its entries and marks have been removed. */
+  /**
+   * Forgets the build of a dropped index, once all its entries, and the saved records of its progress, have been
+   * removed from disk.
+   */
   forget(build: Build): void {
     this.#setBuilds(build, (builds) => builds.filter((other) => other !== build));
   }

@@ -28,8 +28,8 @@ export class ConfiguredIndexes {
   readonly #derived = new WeakMap<BucketConfig, Derived>();
 
   /**
-   * `ofTables` supplies the indexes of the DynamoDB API's tables, which that API defines instead of the bucket's
-   * settings.
+   * Most buckets define their secondary indexes in their settings. The tables of the DynamoDB API do not: that API
+   * defines their indexes, and supplies them through the function `ofTables`.
    */
   constructor(
     readonly primitives: Primitives,

@@ -57,8 +57,9 @@ export function documentIndexes(
       const shown = showDocument(withReleases(versions, release02), rules, primitives);
       return shown && { value: shown.bytes, contentType: shown.contentType };
     } catch (error) {
-      // A bug in the merge must not make the write fail. Without a merged value, the key is indexed only under its
-      // individual versions.
+      // This runs during a write, to find the index keys of the siblings' merged value. A bug in the merge must not
+      // make that write fail. Without a merged value, the key is indexed only under the values of its individual
+      // siblings.
       primitives.onMistake?.("merge for an index", error);
       return undefined;
     }

@@ -32,11 +32,15 @@ export class EntryWriter implements EntriesToKeep {
    * (conflicts, intents and outboxes). They are called just before the change is applied.
    */
   readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
-  /** Callbacks that get a bucket's name whenever its secondary indexes gain entries, except through a build. */
+  /**
+   * Callbacks that get a bucket's name whenever a write or a repair adds entries to its secondary indexes. They are not
+   * called for the entries that the background build of an index adds.
+   */
   readonly indexListeners = new Set<(bucket: string) => void>();
   /**
-   * For a metric: how often an array had too many distinct elements, so that only some were indexed. Each index counts
-   * separately, at each write and build.
+   * For a metric: how often a document's array had more distinct elements than a secondary index accepts, so that only
+   * some were indexed. It is counted for each index, whenever a write or an index build computes the document's
+   * entries.
    */
   listsCut = 0;
   readonly #onCut = (): void => void this.listsCut++;
@@ -56,8 +60,9 @@ export class EntryWriter implements EntriesToKeep {
   ): EntryChanges | undefined {
     const { states, window } = this;
     const indexes = this.builds.of(this.#names.of(key.id));
-    // If the index builder is reading this key's partition, it will skip the key. So this write must add all of the
-    // key's entries, and not only those that change.
+    // If the index builder is reading this key's partition right now, it will skip the key, because what it reads may
+    // be outdated by this write. So the write must add all of the key's index entries itself, and not only those that
+    // change.
     const isWhole = window !== undefined && key.partition >= window.first && key.partition <= window.last;
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
@@ -68,8 +73,8 @@ export class EntryWriter implements EntriesToKeep {
       const kept = this.#keptFor(key, indexes);
       const oldValues = valuesToIndex(states, kept, before);
       const values = valuesToIndex(states, kept, after);
-      // Skip the secondary indexes if the values are unchanged, as when a register is written only to empty its outbox.
-      // Computing the index keys of a large value is slow.
+      // Skip the secondary indexes if the write does not change the key's values, as when it only removes published
+      // changes from a register's outbox. Computing the index keys of a large value is slow.
       if (isWhole || !areEqual(oldValues, values)) {
         old = old.concat(indexEntries(states, kept, key.id, oldValues));
         const indexed = indexEntries(states, kept, key.id, values, this.#onCut);
@@ -87,8 +92,9 @@ export class EntryWriter implements EntriesToKeep {
   }
 
   /**
-   * The entries that a record should have in the sorted index. `only` restricts them to certain builds: the base, or
-   * particular secondary indexes.
+   * The entries that a record should have in the sorted index. If `only` is given, the result is restricted to the
+   * indexes that those builds stand for: particular secondary indexes, or (for `builds.base`) the entries that belong
+   * to no secondary index.
    */
   entriesIn(key: KeyId, record: EnteredRecord, only?: readonly Build[]): Uint8Array[] {
     const { states, builds } = this;
@@ -100,15 +106,20 @@ export class EntryWriter implements EntriesToKeep {
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
   }
 
-  /** Tells the `indexListeners` that the secondary indexes of this key's bucket are about to gain entries. */
+  /**
+   * Tells the callbacks in `indexListeners` that entries for this key are about to be added to its bucket's secondary
+   * indexes, for example so that background work which waits for such entries can run.
+   */
   announce({ id }: KeyId): void {
     for (const hear of this.indexListeners) hear(this.#names.of(id));
   }
 
   /**
-   * Returns a `begun` mark for each index whose build has saved no progress yet, to be stored with the write's entries.
-   * After a restart, a node knows of an index on disk only through its marks. Without one, the entries would never be
-   * removed if the index is dropped while the node is down.
+   * Returns a `begun` mark for each secondary index whose build has saved no progress yet. That is an entry which only
+   * records that the index exists on disk, and it is stored together with the write's own entries.
+   *
+   * After a restart, a node knows which indexes it has on disk only from such marks, or from saved progress. Without
+   * either, the write's entries would never be removed if the index is dropped while the node is down.
    */
   #firstMarks(kept: BucketIndexes["kept"]): Uint8Array[] {
     const unmarked = kept.filter(({ build }) => build.progress === undefined);

@@ -1,6 +1,6 @@
 /**
- * Computes a record's entries in its bucket's secondary indexes. An entry consists of the index's prefix (`head`), the
- * index key, and the item's name.
+ * Computes a record's entries in its bucket's secondary indexes. An entry consists of a byte prefix that identifies the
+ * index (`head`), the index key that was computed from the value, and the record's own key and sort key.
  */
 import { namesOf, SLASH } from "../../base/key-id.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";

@@ -21,8 +21,9 @@ export function indexedValues(
 }
 
 /**
- * The values against which a query verifies a match. If the siblings are merged, only the merged value counts, because
- * that is what readers get (I1001).
+ * The values of a key that count when an index query checks whether the key really matches. If its siblings can be
+ * merged, only the merged value counts, because that is what readers get (I1001). Otherwise each sibling's value
+ * counts.
  */
 export function shownValues(hashing: Hashing, state: KeyState, definition: IndexDefinition): readonly IndexedValue[] {
   const merged = mergedValue(hashing, state, definition);

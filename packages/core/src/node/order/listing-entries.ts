@@ -1,10 +1,13 @@
 /**
- * Decides which records have the entries in the sorted index by which lists, scans and range queries find them
+ * Decides which records get the entries in the sorted index by which lists of keys, scans and range queries find them
  * (decision 72).
  *
  * An owner may leave out a record that has no visible value. That is safe: if another owner lists the item, the
- * coordinator reads it individually. Records whose listing may still change without a write are also tracked in the
- * index's space `dead`.
+ * coordinator reads it individually.
+ *
+ * Two kinds of records are also tracked in the index's space `dead`, because whether they are listed may change without
+ * a write: tombstones of registers that may not be committed yet, and records that were left out because they have
+ * expired.
  */
 import { Writer } from "../../base/bytes.js";
 import { slashOf, type KeyId } from "../../base/key-id.js";
@@ -20,19 +23,20 @@ import type { StateSummary } from "../replica/partition-stats.js";
 import type { States } from "../replica/states.js";
 
 /**
- * The prefix of the entries for register tombstones that are not yet known to be chosen by a majority. The item's
- * position follows it.
+ * The byte prefix of the entries in the sorted index that track the tombstones of registers, until this node has
+ * confirmed that the delete was committed by a majority. In such an entry, the item's position follows the prefix.
  */
 export const UNCONFIRMED = Uint8Array.of(spaces.dead, 0);
 /**
- * The prefix of the entries for records that were taken out of lists because their values have expired. The expiry time
- * and the key's ID follow it.
+ * The byte prefix of the entries in the sorted index that track records which scans and lists no longer return, because
+ * their values have expired. In such an entry, the expiry time and the key's ID follow the prefix.
  */
 export const EXPIRED = Uint8Array.of(spaces.dead, 1);
 
 export function listingEntries(states: States, key: KeyId, record: EnteredRecord): Uint8Array[] {
   const { body } = record;
-  // This replica may have lost writes of the key, and one of those may have had a value. So the key must be listed.
+  // An `incomplete` record may lack writes that this replica has lost, and one of those may have had a value. So scans
+  // and lists must find the key, even if the record has no value.
   if (record.incomplete === true) return itemEntries(key);
   if (record.reaped === true) return [];
   if (isUnconfirmed(key, record)) return [...itemEntries(key), concat(UNCONFIRMED, positionOf(key.hash, key.id))];
@@ -43,8 +47,9 @@ export function listingEntries(states: States, key: KeyId, record: EnteredRecord
 }
 
 /**
- * Whether the record is a register's tombstone that stays in lists until this node has confirmed that it is chosen.
- * Tombstones in the system bucket are exempt: no reader scans those registers, so a confirmation would be wasted.
+ * Whether the record is a register's tombstone for which this node has not confirmed yet that a majority has committed
+ * the delete. Until then, scans and lists must still find the key. Tombstones in the cluster's own system bucket are
+ * exempt: nobody scans that bucket, so a confirmation would be wasted.
  */
 export function isUnconfirmed({ id }: KeyId, { body, unlisted, incomplete, reaped }: EnteredRecord): boolean {
   if (!isTombstone(body) || unlisted === true || incomplete === true || reaped === true) return false;

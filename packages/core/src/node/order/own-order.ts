@@ -21,7 +21,10 @@ export interface OwnOrderOptions {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly storage: Storage & BuildProgress["storage"];
-  /** A function, because the replica is created after this object: its writes need `entries`. */
+  /**
+   * Returns this node's `Replica`. It is passed as a function because it does not exist yet when these options are
+   * built: the replica itself needs `entries`, to update the sorted index on each write.
+   */
   readonly replica: () => Replica;
   readonly tags: BucketTags;
   readonly builds: Builds;
@@ -56,8 +59,8 @@ export class OwnOrder {
   }
 
   /**
-   * The build of a bucket's secondary index, found by the ID that members use for it (`peerIdOf`). Undefined if this
-   * node does not know the index.
+   * Returns the build, and so the progress, of one of a bucket's secondary indexes on this node. `index` is the ID by
+   * which members name the index to each other (`peerIdOf`). Undefined if this node does not know the index.
    */
   indexOf(bucket: string, index: string): Build | undefined {
     return this.#options.builds.of(bucket).kept.find(({ definition }) => peerIdOf(definition) === index)?.build;
@@ -77,8 +80,9 @@ export class OwnOrder {
   }
 
   /**
-   * The progress of the unfinished index builds, or undefined if there are none. As a side effect, it records when the
-   * node's readiness has stopped waiting for builds.
+   * The progress of the unfinished index builds, or undefined if there are none. The call also notices when all indexes
+   * that clients query are built. From then on, building a newly defined index does not make the node report that it is
+   * not ready.
    */
   progress(): OrderProgress | undefined {
     return this.#progress.look(this.unfinished);
@@ -103,9 +107,9 @@ export class OwnOrder {
   }
 
   /**
-   * The key hashes of the records that were damaged when `build` read them, and that may belong to this bucket
-   * (`counted`, see `countedAs`). They have no entries in the index, so this node cannot claim that its results are
-   * complete where they would be.
+   * Returns the key hashes of the records that lack their entries in the given index, because they were damaged when it
+   * was built. Only records that may belong to one bucket are included, which `counted` names (see `countedAs`). This
+   * node cannot claim that a query's results are complete in a range that could contain such a record.
    */
   doubts({ damaged }: Build, counted: string): bigint[] {
     const { tags } = this.#options;
@@ -122,8 +126,9 @@ export class OwnOrder {
   mend(key: KeyId, suspects: readonly Uint8Array[], done: () => void = () => {}): void {
     const { environment, storage, replica, entries } = this.#options;
     replica().hold(key, (_, release) =>
-      // Read the record directly from the store. The one that `hold` provides omits the versions of a deleted bucket,
-      // but those keep their entries until they are removed from disk.
+      // `hold` locks the record, and also provides it, but without the versions from before a deletion of its bucket.
+      // Those versions keep their index entries until they are removed from disk, so read the record directly from the
+      // store.
       storage.get({ partition: key.partition, hash: key.hash, key: key.id }, (outcome) => {
         const record =
           outcome.kind === "found" ? decodeRecord(environment.primitives, key.hash, outcome.value) : undefined;

@@ -18,8 +18,8 @@ import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 
 /**
- * Reads simple states without decoding them. Deletes and writes with a TTL take the fast path too, and decoding their
- * states here would defeat it.
+ * Reads the fields of a simple state, such as a single version, directly from its bytes. Deletes and writes with a TTL
+ * need index entries from this file, and take the fast path, whose purpose is to avoid decoding states.
  */
 const plain = /* @__PURE__ */ new PlainState();
 
@@ -57,9 +57,10 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
   }
   if (lane === lanes.kept && reapMs !== Infinity)
     entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapMs, traits: 0, sinceMs }));
-  // `goesMs` is the time from which it is pointless to schedule the emptying of expired values, because the whole
-  // record is removed just as early. That holds for the lane `soon`, except in buckets that are linked to another site,
-  // whose records have a `number`.
+  // A large value that has expired is removed from its record before the record itself is garbage collected. That is
+  // pointless for values that expire at `goesMs` or later, because the whole record is collected just as early. This
+  // applies only if the record is collected soon after its last expiry (the lane `soon`), and its bucket is not linked
+  // to another site, in which case it would have a `number`.
   const goesMs = lane === lanes.soon && number === undefined ? (expiries.at(-1) as number) : Infinity;
   const mayHaveValues = state !== undefined || body.length > limits.emptiedBytesMin;
   if (mayHaveValues && (expiries[0] ?? Infinity) < goesMs)
@@ -67,9 +68,13 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
 }
 
 /**
- * Adds the entries that schedule the emptying of expired values, which frees their bytes before the whole record is
- * removed at `goesMs`. Versions written by document edits must wait for more conditions than other values, so each kind
- * has its own *lane* (a section of the space `due`).
+ * Adds the index entries that make the garbage collector remove expired `values` from a record that itself has to stay,
+ * which frees their bytes early. No entry is needed for values that expire at `goesMs` or later, when the whole record
+ * is removed anyway.
+ *
+ * An edit of a JSON value may still have its life extended by a concurrent edit, so it must wait for more conditions
+ * than other values. The two kinds therefore go into different *lanes*, the sections into which the index's space `due`
+ * is divided.
  */
 function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: number, entries: Uint8Array[]): void {
   for (const lane of [lanes.value, lanes.edit]) {
@@ -79,8 +84,9 @@ function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: numbe
 }
 
 /**
- * Chooses the *lane*, a section of the space `due`, for the entry of a record's last expiry. The lane determines when
- * the garbage collector looks at the record. `delayMs` is the time from that expiry until the record may be removed.
+ * The index entries for expiry times are divided into *lanes*, and an entry's lane says how long after the expiry the
+ * garbage collector looks at the record. This chooses the lane for the expiry of a record's last value. `delayMs` is
+ * the time from that expiry until the record may be removed.
  */
 function laneFor(delayMs: number): number {
   if (delayMs <= reapDelayMs(lanes.soon)) return lanes.soon;

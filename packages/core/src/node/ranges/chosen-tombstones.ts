@@ -43,19 +43,22 @@ export interface ChosenTombstonesParts {
 
 const ALL: Span = { from: UNCONFIRMED, to: EXPIRED, reverse: false };
 /**
- * The bounds on how many tombstones are confirmed in one batch. Client requests wait behind a batch, so it stays small
- * unless new tombstones are arriving or readers are skipping them.
+ * A background job confirms with a read that each register's tombstone is committed, and then hides it from range
+ * queries. These are the bounds on how many tombstones it reads in one batch. Client requests wait behind a batch, so
+ * it stays small unless new tombstones are arriving, or range queries have to skip them.
  */
 const READS_AT_ONCE = { min: 64, max: 2_048 };
 /**
- * How long after a delete its confirmation begins. The reads for all deletes in that time share their messages, and a
- * key that is soon written again, such as a lock, needs no confirmation at all.
+ * How long after a register's delete this node reads the key, to confirm that the delete is committed and its tombstone
+ * can be hidden from range queries. The reads for all deletes in that time share their messages, and a key that is soon
+ * written again, such as a lock, needs no such read at all.
  */
 const GATHER_MS = 200;
 const RETRY_MS = 2_000;
 /**
- * After a pass over the tombstones, the job pauses this long for each one that it could not confirm, because the next
- * pass will have to process it again.
+ * The background job goes through the tombstones of registers in passes, and confirms with a read that each delete is
+ * committed. After a pass, it pauses this long for each tombstone that it could not confirm, because the next pass has
+ * to process that one again.
  */
 const PAUSE_MS = 2;
 /**
@@ -69,8 +72,8 @@ export class ChosenTombstones {
   readonly #dueSooner = new Signal();
   #wasRefused = false;
   /**
-   * How many tombstones were stored, or skipped by readers, that no batch has accounted for yet. The next batch is
-   * larger by this number.
+   * How many tombstones of registers were newly stored, or skipped by range queries, and have not yet been made up for.
+   * The next batch of reads that confirm deletes is larger by this number, so that the job keeps pace.
    */
   #owed = 0;
 
@@ -78,7 +81,8 @@ export class ChosenTombstones {
 
   *run(): Task {
     const { clock } = this.parts.environment;
-    // Schedule a first pass, because unconfirmed tombstones may be left from before the restart.
+    // Schedule a first pass over the tombstones, because the last run of this node may have left some whose deletes it
+    // had not yet confirmed as committed.
     this.expect();
     for (let notBeforeMs = 0; ;) {
       yield* this.#untilDue(notBeforeMs);
@@ -92,7 +96,10 @@ export class ChosenTombstones {
     }
   }
 
-  /** Schedules a pass over the unconfirmed tombstones. Call it whenever a register's tombstone is stored. */
+  /**
+   * Call this whenever a register's tombstone is stored. It schedules a background pass, which confirms that the delete
+   * is committed, and then hides the tombstone from range queries.
+   */
   expect(): void {
     this.#owed++;
     this.#passIn(GATHER_MS);
@@ -112,8 +119,8 @@ export class ChosenTombstones {
   }
 
   /**
-   * Sleeps until the next pass is due, but at least until `notBeforeMs`. The sleep is recomputed whenever the pass is
-   * moved to an earlier time.
+   * Sleeps until the next background pass over the registers' tombstones is due (`#dueAtMs`), but at least until
+   * `notBeforeMs`. If that pass is moved to an earlier time meanwhile, the sleep is shortened accordingly.
    */
   *#untilDue(notBeforeMs: number): Task {
     const { clock } = this.parts.environment;
@@ -126,8 +133,8 @@ export class ChosenTombstones {
   }
 
   /**
-   * Goes once through all unconfirmed tombstones, in batches, and removes those from the index that it can confirm.
-   * Returns the number that remain.
+   * Goes once, in batches, through all tombstones of registers that range queries still have to skip. Each one whose
+   * delete a read confirms as committed is taken out of the sorted index. Returns the number of those that remain.
    */
   *#pass(): Task<number> {
     const { environment, storage, registers, order } = this.parts;
@@ -149,8 +156,8 @@ export class ChosenTombstones {
         ? cutBehind(rest, last)
         : concat(UNCONFIRMED, spanOfPart(partition, identity.partitions).to);
       const keys = entries.map(keyOf);
-      // Flush first. A vote that is not yet fsynced does not count for a read, which would then make the proposer write
-      // the register again.
+      // Before reading these keys, wait until this node's votes for their tombstones are on disk. A read does not count
+      // a vote that is not fsynced yet, and would then go to the proposer, which would write the register again.
       if (!keys.every((key) => registers.isFlushed(key))) yield* wait((done) => storage.apply({}, done));
       const areGone = yield* all(entries.map((entry, at) => this.#confirm(keys[at] as KeyId, entry)));
       left += areGone.filter((isGone) => !isGone).length;
@@ -198,8 +205,9 @@ export class ChosenTombstones {
   }
 
   /**
-   * Flags the key's tombstone as `unlisted`, which removes its index entries, and returns whether that succeeded. The
-   * record may have changed during the read, so it must still have the version `chosen`.
+   * Flags the key's tombstone as `unlisted`, which removes its entries from the sorted index, and returns whether that
+   * succeeded. `chosen` is the version that a read has just confirmed as committed. The record may have changed during
+   * that read, so nothing is done unless it still has this version.
    */
   #unlist(key: KeyId, chosen: Ballot): Task<boolean> {
     return wait((done) => {

@@ -1,9 +1,9 @@
 /**
- * Takes expired values of eventually consistent buckets out of the sorted index (*unlists* them) once a reader has had
- * to skip them, so that the next reader need not (I564).
+ * Takes expired values of eventually consistent buckets out of the sorted index (*unlists* them) once a scan or a query
+ * has had to skip them, so that the next one need not (I564).
  *
- * The clock may have been wrong. So the index keeps a separate entry for each such record, sorted by expiry time, and
- * the records are listed again if the clock goes back.
+ * A value may only seem expired because this node's clock is ahead. So the index keeps a separate entry for each
+ * unlisted record, sorted by expiry time, and those records are put back if the clock goes back.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -34,24 +34,27 @@ export interface ExpiredValuesParts {
 }
 
 /**
- * The most bytes of expired records that are being rewritten at one time to take them out of the index. Any further
- * records are left for a later reader.
+ * Taking an expired record out of the sorted index means writing the record again, with a flag. This limits the total
+ * size of such writes in progress. Any further expired records stay in the index until another query finds them.
  */
 const WRITING_BYTES_MAX = 4 * limits.pageBytesMax;
 const WRITE_BYTES = 1_024;
 const RELISTED_AT_ONCE = 64;
-/** How long no record is taken out of the index, or put back, after the disk has refused a write. */
+/**
+ * After the disk has refused a write, no expired record is taken out of the sorted index, or put back into it, for this
+ * long.
+ */
 const PAUSE_MS = 10_000;
 
 export class ExpiredValues {
   /**
-   * An upper bound of the expiry times of all records that were taken out of the index. While the clock is past it,
-   * none needs to be put back.
+   * An upper bound of the expiry times of all records that were taken out of the sorted index because they had expired.
+   * While the clock is past this time, they are all still expired, and none needs to be put back.
    */
   #latestMs = Infinity;
   /**
-   * The callbacks of the readers that wait for the running `check` to read the sorted index. Undefined if no check is
-   * running.
+   * The callbacks of the queries that wait for a running {@link check}, which reads the sorted index to find records
+   * that were wrongly taken out of it as expired. Undefined if no check is running.
    */
   #waiting: ((isListed: boolean) => void)[] | undefined;
   #isRelisting = false;
@@ -64,8 +67,9 @@ export class ExpiredValues {
   ) {}
 
   /**
-   * Checks that no record which was taken out of the index as expired may be alive again, as it would be after the
-   * clock went back. `done` gets true if so. Otherwise it gets false, and a background task puts those records back.
+   * Checks whether the sorted index still lists every live record. It may not: records are taken out of it when they
+   * have expired, and are alive again if the clock then goes back. `done` gets true if no such record exists. Otherwise
+   * it gets false, and a background task puts those records back.
    */
   check(done: (isListed: boolean) => void): void {
     const { order } = this.parts;
@@ -83,9 +87,9 @@ export class ExpiredValues {
   }
 
   /**
-   * Returns whether all values of the record have expired, and if so takes it out of the index. A node that knows no
-   * other member's clock does not trust its own for that. It returns false, which leaves the decision to a read of the
-   * key.
+   * Returns whether all values of the record have expired, and if so has the record taken out of the sorted index. A
+   * node that has not been able to compare its clock with another member's does not trust it for that. It then returns
+   * false, so that the coordinator finds out by reading the key.
    */
   unlistIfExpired(key: KeyId, body: Uint8Array): boolean {
     const { membership, states } = this.parts;
@@ -97,8 +101,9 @@ export class ExpiredValues {
   }
 
   /**
-   * Called when a reader has skipped a record whose values have all expired. Flags the record as `unlisted`, which
-   * removes its index entries, unless too many such writes are running.
+   * Called when a scan or a query has skipped a record whose values have all expired. Writes the record again with the
+   * flag `unlisted`, which removes its entries from the sorted index, so that later queries need not skip it. It does
+   * nothing if too many such writes are running.
    */
   met(key: KeyId, outline: StateSummary, bytes: number): void {
     const { replica, states } = this.parts;
@@ -133,15 +138,17 @@ export class ExpiredValues {
   }
 
   /**
-   * Whether a record that expires at `expiryMs` may be taken out of the index now. That is not allowed while `check` is
-   * reading the index, because that read might miss the record's new entry.
+   * Whether a record that expires at `expiryMs` may be taken out of the sorted index now. It must have expired even by
+   * the slowest clock. Nor may {@link check} be searching for records that were wrongly taken out, because that search
+   * might miss this one.
    */
   #mayUnlist(expiryMs: number): boolean {
     return expiryMs <= this.#earliestMs && this.#waiting === undefined && !this.#isRelisting && !this.#isPaused;
   }
 
   /**
-   * Puts one batch of wrongly expired records back into the index. It then calls `check`, which finds the next batch.
+   * Puts one batch of records back into the sorted index, which were taken out as expired while the clock was ahead. It
+   * then calls {@link check}, which finds the next batch.
    */
   *#relistAll(entries: readonly Uint8Array[], idStart: number): Task {
     const { environment, placements } = this.parts;
@@ -158,8 +165,9 @@ export class ExpiredValues {
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
         if (record?.unlisted === true) return { ...record, unlisted: false };
-        // The record is damaged, or has replaced a damaged one, so fix its entries directly. If the added entries turn
-        // out to be stale, a reader removes them.
+        // The record's `unlisted` flag cannot be cleared, because the record is damaged, or has replaced a damaged one.
+        // So change its index entries directly, to make queries find it again. If the added entries turn out to be
+        // stale, the next query that finds them removes them.
         storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
         return undefined;
       };

@@ -15,8 +15,8 @@ export class Item implements PageItem {
   position: Uint8Array | undefined = undefined;
 
   /**
-   * `body` is the item's encoded state. It must not contain any value that is hidden from readers, such as an expired
-   * one.
+   * Creates one result of a range query, a scan or an index query. `body` is the item's encoded state, from which
+   * everything that clients must not see, such as an expired value, has already been removed.
    */
   constructor(
     states: States,

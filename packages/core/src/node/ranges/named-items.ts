@@ -15,9 +15,9 @@ import type { PageRead } from "./page-read.js";
 import { agreedItem, type WalkParts } from "./walk.js";
 
 /**
- * The size limit of a batch's response while the page is still empty, and the items' size is therefore unknown. Members
- * return items in the order of their hashes, not in that of the index, so most of a larger response might not belong on
- * the page.
+ * The possible matches of an index query are read in batches. This limits the size of a member's response to a batch
+ * while the client's page is still empty, and the items' size is therefore unknown. Members return items in the order
+ * of their key hashes, not in that of the index, so most of a larger response might not belong on the page.
  */
 const FIRST_ANSWER_BYTES_MAX = 1024 * 1024;
 
@@ -62,7 +62,8 @@ export function readNamed(
     calls.end();
     done(items);
   };
-  // Give up on the batch early. The individual reads that follow ask all owners at once, and need the rest of the time.
+  // Wait only for a part of the page's time. Items that the batch has not delivered by then are read individually, from
+  // all their owners at once, and those reads need the rest of the time.
   const timer = deadlines.at(clock.monotonicMs() + read.patienceMs, end);
   let index = 0;
   let next = 0;

@@ -23,8 +23,8 @@ import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
 import { contains, cutBehind, endOf, restOf, spanUnder, within, type Span } from "../../ordering/span.js";
 
 /**
- * A run of item positions: all that the requested span has before the boundary `cut`, from which the next read
- * continues.
+ * The result of one search in the sorted index: the positions of all wanted items from the start of the requested span
+ * up to the boundary `cut`. The next search continues from there.
  */
 export interface Stretch {
   readonly positions: readonly Uint8Array[];
@@ -43,16 +43,18 @@ const ENTRIES_AT_ONCE = { first: 32, max: 1_024 };
 /** The cost of one seek in the sorted index, in units of the work of reading one entry. */
 const SEEK_WORK = 16;
 /**
- * How much work, counted in entries read, one response may spend on finding positions. Each of the two search
- * strategies gets about this much.
+ * How much work one response to a range query or a list may spend on finding the keys with the wanted prefix, counted
+ * in index entries read. Two strategies alternate, and each gets about this much: filtering all of the bucket's items,
+ * and looking the prefix up among the keys sorted by name.
  */
 const WORK_MAX = 32_768;
 
 export type Positions = Pick<OwnPositions, "next" | "isSpent">;
 
 /**
- * Provides the positions of the given `ids` that have the prefix, through the same interface as a search of the sorted
- * index, but without reading it.
+ * Serves a request for an explicit list of items with the code for range queries. The result behaves like a search of
+ * the sorted index (`OwnPositions`), but yields the positions of the given `ids`, without reading the index. IDs that
+ * do not begin with `prefix` are left out.
  */
 export function namedPositions(primitives: Primitives, prefix: Uint8Array, ids: readonly Uint8Array[]): Positions {
   const all = ids
@@ -71,17 +73,22 @@ export class OwnPositions {
   readonly #isFiltered: boolean;
   readonly #items = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
   readonly #names = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
-  /** The part of the index of names that is still to be read for this prefix. Undefined once all names are read. */
+  /**
+   * The sorted index also lists all keys by name (the space `name`), where those with the wanted prefix are adjacent.
+   * This is the part of that range which is still to be read. Undefined once all of it has been read.
+   */
   #unreadNames: Span | undefined;
   /**
-   * The positions of the keys, without sort keys, that were found in the index of names. Once all are known, they are
-   * sorted in descending order, so that the next one is at the end.
+   * The keys with the wanted prefix that have been found so far by name (in the space `name`), each as its position
+   * without a sort key. Once all are known, they are sorted in descending order, so that the next one to return is at
+   * the end.
    */
   readonly #keys: Uint8Array[] = [];
 
   /**
-   * `jumps` says that the caller mostly needs only the first item of each key, and skips the others. Reading in reverse
-   * is supported only within the items of one key.
+   * Prepares a search of the sorted index for the items whose IDs begin with `prefix`. `jumps` says that the caller
+   * mostly needs only the first item of each key, and skips the others. Reading in reverse is supported only within the
+   * items of one key.
    */
   constructor(
     readonly primitives: Primitives,
@@ -94,14 +101,18 @@ export class OwnPositions {
     this.#unreadNames = spanUnder(bucketEntry(spaces.name, prefix));
   }
 
-  /** Whether the search has used up its budget, so that the response should end and let other requests run. */
+  /**
+   * Whether this search has read as many index entries as one response may (`WORK_MAX`). The response should then end
+   * with what it has, to let other requests run.
+   */
   get isSpent(): boolean {
     return this.#items.work >= WORK_MAX;
   }
 
   /**
-   * Finds the first positions in the span `rest`, which may only shrink from one call to the next. The result may have
-   * more positions than `wanted`, or none.
+   * Finds the positions of the first matching items in the span `rest`, which is the part of the query's range that is
+   * still to be read, and may only shrink from one call to the next. `wanted` is only a hint: the result may have more
+   * positions, or none.
    */
   next(rest: Span, wanted: number, done: Done<Stretch>): void {
     const unread = this.#unreadNames;
@@ -129,7 +140,8 @@ export class OwnPositions {
       if (all === undefined || last === undefined) return done(all);
       const positions = all.positions.filter((position) => startsWith(idAt(position), this.prefix));
       this.#items.atOnce = atOnceAfter(keysAmong(all.positions.map(idAt)).length + (this.jumps ? 0 : positions.length));
-      // If the last key does not have the prefix, seek past it, so that a key with many items is not read item by item.
+      // If the last item that was read does not have the wanted prefix, let the next read begin at the next position
+      // where the prefix can occur. Otherwise an unwanted key with many items would be read item by item.
       const group = groupAt(last);
       const start = positionIn(group, this.prefix);
       const next = startsWith(last, start) || compareBytes(last, start) < 0 ? start : spanOfPart(group).to;
@@ -163,8 +175,9 @@ export class OwnPositions {
     while (keys.length > 0 && compareBytes(behindKey(keys.at(-1) as Uint8Array), rest.from) <= 0) keys.pop();
     const key = keys.at(-1);
     if (key === undefined || compareBytes(key, rest.to) >= 0) return done({ positions: [], cut: rest.to });
-    // Read the key's items from the index of names. The names with this prefix are adjacent there, and their blocks
-    // were just read. In the index of items, each key would need a block of its own.
+    // The sorted index lists each item twice: by position (the space `item`), and by name (the space `name`). Read this
+    // key's items from the second. All keys with the wanted prefix are adjacent there, in disk blocks that were just
+    // read, whereas in the first, each key would need a block of its own.
     const names: Space = {
       entriesIn: ({ from, to, reverse }) => ({ from: nameAt(from), to: nameAt(to), reverse }),
       positionOf: (entry) => positionIn(groupAt(key), idInBucketEntry(entry)),

@@ -233,8 +233,9 @@ export class PageCalls {
   }
 
   /**
-   * Handles a partition that is missing from a member's response, because the response was already full. It counts as
-   * an empty page that ends at the partition's start.
+   * Handles a partition that a member was asked for, but left out of its response because that was already full. This
+   * counts as a response without items that is complete only up to the partition's start, so that a later request asks
+   * for the partition again.
    */
   #leftOut(member: string, { partition, pages }: PageQuorum): void {
     const cut = spanOfPart(partition, this.parts.environment.identity.partitions).from;
@@ -297,7 +298,8 @@ export class PageCalls {
       this.#proceed();
     };
     question.waiting++;
-    // Continue from a timer, because the other partitions in this response are still being processed.
+    // When the two nodes have agreed on the partition's assignment, continue from a timer. That may happen
+    // synchronously, while the caller is still processing the other partitions in the member's response.
     const later = (isLevel: boolean): void => void environment.clock.after(0, () => go(isLevel));
     if (member === environment.self) later(false);
     else fence.reconcile(member, partition, { kind: "fenced", records }, later);

@@ -38,7 +38,10 @@ export interface PageReadParts {
 }
 
 interface ListQuery {
-  /** Whether the page is a list of keys. If so, the values of items that are read individually are dropped. */
+  /**
+   * Whether the client has asked only for a list of keys, without values. If an item has to be read to find out whether
+   * it exists, its value is then dropped.
+   */
   readonly isList?: boolean;
   /**
    * The page is returned after this many milliseconds even if it is not full, and at the latest after half of its
@@ -64,8 +67,9 @@ export interface PageOrder {
 export interface Source<Candidate> {
   idOf(candidate: Candidate): Uint8Array;
   /**
-   * An optional step before candidates are examined. It may read those from index `from` on in a batch, so that
-   * {@link known} can return more of them. The page needs about `wanted` more items.
+   * An optional step before the page examines its next candidates, the items that may belong on it. The step may read
+   * the candidates from index `from` on in one batch, so that {@link known} can return their items without individual
+   * reads. The page needs about `wanted` more items.
    */
   prepare?(candidates: readonly Candidate[], from: number, wanted: number, done: () => void): void;
   /**
@@ -73,7 +77,10 @@ export interface Source<Candidate> {
    * the page, and undefined if it must be read.
    */
   known(candidate: Candidate): Item | null | undefined;
-  /** Whether an item that was read for the candidate really belongs on the page. */
+  /**
+   * Whether the item, which has now been read, really belongs on the page at the candidate's position. For example, a
+   * stale index entry can name an item that no longer matches the query.
+   */
   confirms(candidate: Candidate, item: Item): boolean;
   /**
    * Whether the candidate should be skipped, because an item that is already on the page (see {@link taken}) has the
@@ -82,15 +89,22 @@ export interface Source<Candidate> {
   isRepeat?(candidate: Candidate): boolean;
   taken?(candidate: Candidate): void;
   /**
-   * If true, the rest of a batch of candidates is discarded after one that yields no item, because the owners may have
-   * skipped items that follow it.
+   * If true, the page stops at the first candidate (an item that the owners have listed) which turns out to be deleted
+   * or expired, and asks the owners again from there. This is needed when the owners list only one item of each key,
+   * because that key may have other items which they have skipped.
    */
   readonly stopsAtMiss?: boolean;
 }
 
-/** The candidates for a page that a quorum of owners has returned in one round. */
+/**
+ * The items that a quorum of owners has listed, in one round of requests, as possibly belonging on a page of results
+ * (its *candidates*).
+ */
 export interface Named<Candidate> {
-  /** All candidates that the page's span has before the boundary `cut`, from which the next round continues. */
+  /**
+   * All items that may belong on the page, from where it has got to up to the boundary `cut`. The next request to the
+   * owners continues from there.
+   */
   readonly candidates: readonly Candidate[];
   readonly cut: Uint8Array;
   readonly membersThatNamed: (position: Uint8Array) => readonly string[];
@@ -102,8 +116,9 @@ export interface Named<Candidate> {
  */
 const READS_AT_ONCE = { first: 16, list: 32, dead: 64, max: 256 };
 /**
- * The weight of a member's slowness when members are ranked. It is so large that a slow member is asked after every
- * responsive one, however many useless candidates that one has returned.
+ * A page ranks the members to choose which to ask, by their slowness and by how often they have listed items that
+ * turned out not to exist or not to match. This is the weight of slowness. It is so large that a slow member is asked
+ * after every responsive one, however many useless items that one has listed.
  */
 const MISSES_OF_RANK = 1_000_000;
 /**
@@ -117,8 +132,9 @@ export class PageRead {
   /** The range of positions that is still to be read. */
   span: Span;
   /**
-   * How many consecutive candidates have yielded no item. That many extra candidates are tried at once, so that a long
-   * run of deleted items takes only a few rounds.
+   * How many of the items that the owners have listed, in a row, have turned out not to belong on the page, for example
+   * because they are deleted. That many extra items are requested and read at once, so that a long run of deleted items
+   * takes only a few rounds.
    */
   misses = 0;
   readonly #items: Item[] = [];
@@ -193,7 +209,10 @@ export class PageRead {
     return needed.ok && placement.reads.filter((name) => this.#isAlive(name)).length < needed.value;
   }
 
-  /** Lowers the page's read quorum to one owner, if the query allows that (`orFewer`). Returns whether it does. */
+  /**
+   * Called when too few owners are available. Lowers the page's read quorum to one owner if the query allows that
+   * (`orFewer`) and the bucket is eventually consistent. Returns whether it has done so.
+   */
   makeDo(): boolean {
     if (this.order.query.orFewer !== true || isRegister(this.order.prefix)) return false;
     this.#r = "one";
@@ -224,8 +243,8 @@ export class PageRead {
   }
 
   /**
-   * Records that these members have returned a batch of candidates that yielded no item. Returns whether that is the
-   * first time for any of them.
+   * Records that these members have listed a batch of items of which none turned out to belong on the page, so that
+   * other members are preferred from now on. Returns whether that is the first time for any of them.
    */
   #countMiss(members: readonly string[]): boolean {
     const { size } = this.#missesOf;
@@ -278,8 +297,9 @@ export class PageRead {
   }
 
   /**
-   * Records that everything before the boundary `cut` has been read, so that the page can now be returned with a
-   * cursor. A timer does that when a quarter of the time is left, so that a slow step cannot make the client time out.
+   * Records that the query's range has been read up to the boundary `cut`. From now on the page can be returned before
+   * it is full, with a cursor that continues there. A timer returns it when a quarter of the request's time is left, so
+   * that a slow step cannot make the client time out.
    */
   #advanceTo(cut: Uint8Array): void {
     this.span = restOf(this.span, cut);
@@ -292,9 +312,10 @@ export class PageRead {
   }
 
   /**
-   * Adds the items of a round's candidates to the page, reading them where necessary. It stops early if the page is
-   * full, or if other members should be asked for candidates. `done` is told whether all candidates were processed. If
-   * a read fails, the client gets its response here.
+   * Goes through the `candidates`, the items that the owners have listed in one round of requests, and adds those to
+   * the page that belong on it, reading them where necessary. It stops early if the page is full, or if these owners
+   * seem out of date, so that others should be asked. `done` is told whether all candidates were processed. If a read
+   * fails, this method responds to the client itself.
    */
   take<Candidate extends { readonly position: Uint8Array }>(
     { candidates, cut, membersThatNamed }: Named<Candidate>,
@@ -323,8 +344,9 @@ export class PageRead {
           return done(false);
         }
         const first = candidates[at] as Candidate;
-        // Blame the members only if the batch needed reads and yielded nothing. A candidate that is known beforehand to
-        // yield no item costs no read.
+        // If none of the items in this batch belongs on the page, the members that listed them may be out of date.
+        // Count that against them only if the batch needed reads: an item that could be ruled out without a read has
+        // cost nothing.
         const isMiss = outcome.value.every((item) => item === null) && source.known(first) === undefined;
         const asksOthers = isMiss && this.#countMiss(membersThatNamed(first.position));
         for (const item of outcome.value) {
@@ -364,8 +386,9 @@ export class PageRead {
   }
 
   /**
-   * Gets the items of a batch of candidates, starting at index `from`, and reads in parallel those that are not known.
-   * The result has null for each candidate that yields no item.
+   * Gets the next batch of items for the page, from the `candidates` that the owners have listed, starting at index
+   * `from`. The items that `source` does not have already are read in parallel. The result has null for each candidate
+   * that turns out not to belong on the page.
    */
   #readNext<Candidate>(
     candidates: readonly Candidate[],
@@ -386,7 +409,8 @@ export class PageRead {
     let open = 1;
     let arrivedBytes = 0;
     let useful = Infinity;
-    // Verifying a large item is slow, and is wasted if the items before it already fill the page.
+    // Whether the items before the one at index `place` in this batch already fill the page. If so, that item is not
+    // checked against the query, which is slow for a large value.
     const isBeyondPage = (place: number): boolean =>
       place > 0 &&
       arrivedBytes > this.wantedBytes &&

@@ -46,7 +46,10 @@ const READS_AT_ONCE = { first: 4, max: 32 };
  * A response ends when it has skipped this many deleted or expired records, read this many bytes, or taken this long.
  */
 const ANSWER_MAX = { dead: 2_048, bytes: 2 * limits.pageBytesMax, ms: limits.fallbackAfterMs / 2 };
-/** A page packer is reused for the next response, unless its buffers have grown beyond this size. */
+/**
+ * The buffers in which a response is encoded (its `PagePacker`) are reused for the next response, unless they have
+ * grown beyond this size.
+ */
 const PACKER_BYTES_MAX = 256 * 1024;
 
 export class PageWriter {
@@ -66,8 +69,8 @@ export class PageWriter {
   #bytesRead = 0;
   #largestBytes = 0;
   /**
-   * When only one item of each key is wanted (`#jumps`): the position just after the last key that has been listed.
-   * Items before it are skipped.
+   * Used when the request wants only one item of each key (`#jumps`). It is the position just after all items of the
+   * key that was last added to the response. Items before that position are skipped.
    */
   #jumpedTo: Uint8Array | undefined;
 
@@ -102,7 +105,8 @@ export class PageWriter {
     let rest = within(ask, { from: this.#spanOf(served[0] as Part).from, to: this.#spanOf(served.at(-1) as Part).to });
     if (isEmpty(rest)) return done(this.#finish(rest));
     repeat((again) =>
-      // Ask for one more position than fits, to find out whether this page is the last.
+      // Ask the sorted index for more positions than the response has room for. The extra one shows whether any item
+      // follows this response.
       own.next(rest, this.#items + this.#dead + 1, (stretch) => {
         if (stretch === undefined) return done(undefined);
         this.#take(stretch, (cut) => {
@@ -160,8 +164,8 @@ export class PageWriter {
   }
 
   /**
-   * Adds the records at a run of positions to the response, until that is full or late. `done` gets the boundary up to
-   * which the run was processed.
+   * Adds the records at the given positions of the sorted index to the response, in order, until the response is full
+   * or has taken too long. `done` gets the boundary up to which the positions were processed.
    */
   #take({ positions: all, cut }: Stretch, done: (cut: Uint8Array) => void): void {
     const positions = all.filter((position) => this.#partitions.has(this.#partitionAt(position)));
@@ -197,8 +201,10 @@ export class PageWriter {
       if (this.#fromDisk.has(position)) continue;
       open++;
       const key = this.#keyAt(position);
-      // The read returns the record as it is at this moment. Before it completes, a vote may be fsynced or rolled back.
-      // So the record counts as fsynced only if no vote was pending before or after the read.
+      // For a register, the response must say whether this node's vote for the state is on disk. A read from disk
+      // returns the record as it was when the read began, and by the time it completes, a vote that was then awaiting
+      // its fsync may have become durable or been rolled back. So the state counts as durable only if no vote for the
+      // key awaits its fsync, either before or after the read.
       const wasFlushed = registers.isFlushed(key);
       replica.read(key, (held) => {
         this.#fromDisk.set(position, { held, isFlushed: wasFlushed && registers.isFlushed(key) });
@@ -209,8 +215,8 @@ export class PageWriter {
   }
 
   /**
-   * Adds the record at this position to the response, if it is in memory or has already been loaded. Returns false if
-   * it must be read from disk first.
+   * Adds the record at this position of the sorted index to the response, if the store has it in memory or `#load` has
+   * already read it. Returns false if it must be read from disk first.
    */
   #addKnown(position: Uint8Array): boolean {
     const { replica, registers } = this.parts;
@@ -232,8 +238,9 @@ export class PageWriter {
   }
 
   /**
-   * Adds one record to the response as a value, a tombstone, or a `doubt` that the coordinator must read individually,
-   * or skips it. `isVote` says, for a register, that the state is this node's own vote and is fsynced.
+   * Adds one record to this owner's response to a range query, scan or list, or skips it if it has no live value. It is
+   * listed as a `value`, as a register's `tombstone`, or as a `doubt`, which tells the coordinator to read the key
+   * individually. For a register, `isVote` says that this node has voted for the state, and that the vote is on disk.
    */
   #add(position: Uint8Array, key: KeyId, body: Uint8Array, digest: bigint, isVote: boolean): void {
     const { states, tombstones, expired } = this.parts;
@@ -242,8 +249,9 @@ export class PageWriter {
     this.#bytesRead += body.length;
     this.#largestBytes = Math.max(this.#largestBytes, body.length);
     if (this.#areRegisters) {
-      // As in a read of a register, only a durable vote from the current epoch counts (I343). If it has an intent or an
-      // expired value, the coordinator must read the key individually.
+      // The coordinator may rely on a register's state only if it is this node's durable vote from the partition's
+      // current epoch, as in a read of that key (I343). Any other state is listed as a `doubt`, which makes the
+      // coordinator read the key individually. So is a state with an intent or an expired value.
       const needsRound = outline !== ONE_VALUE && (hasIntent(body) || (outline.valued > 0 && life !== "live"));
       if (outline.valued === 0 && !needsRound) tombstones.hurry();
       if (needsRound || !this.#counts(key, body, isVote)) this.#pack(position, "doubt", 0n, body);
@@ -287,8 +295,9 @@ export class PageWriter {
   }
 
   /**
-   * Skips an index entry whose record should not be listed, and has the entry repaired. Either the record has changed
-   * since the entry was read, or it has replaced a damaged record, whose entries stay behind.
+   * Skips a key that the sorted index lists although its record is absent or should not be listed, and has its index
+   * entries repaired. Either the record has changed since the index was read, or it has replaced a damaged record,
+   * whose entries stay behind.
    */
   #passStale(key: KeyId): void {
     const { deleted, order } = this.parts;

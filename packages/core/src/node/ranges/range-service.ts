@@ -69,8 +69,9 @@ export class RangeService {
   }
 
   /**
-   * The partitions for which this node's response might be incomplete, because the requested span may contain a record
-   * that was damaged when the sorted index was built.
+   * The partitions in which this node might miss items of the requested range. A record that was damaged when the
+   * sorted index was built has no entries in it, so these are the partitions in which the range may contain such a
+   * record.
    */
   #doubted(ask: AskPage, counted: string): Set<number> {
     const { environment, order } = this.parts;

@@ -21,8 +21,8 @@ export interface WalkParts extends PageCallsParts {
 }
 
 /**
- * How many partitions one round of a scan asks for. It starts with a few, whose results show how many partitions a page
- * needs.
+ * A scan asks the owners for several partitions at once. It starts with a few (`first`), whose results show how many
+ * partitions it takes to fill a page, and never asks for more than `max`.
  */
 const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
 const SPARE_MAX = 1_024;
@@ -90,7 +90,10 @@ export class Walk implements Source<PageEntry> {
     );
   }
 
-  /** Builds the request that the owners are sent. It is called once for each round. */
+  /**
+   * Builds the next request to the owners: for the part of the range that is still to be read, and for as many items as
+   * the page still needs. It is called again for each round of requests.
+   */
   protected asking(): Asking {
     const { span, order, wanted, wantedBytes, misses } = this.read;
     const { from, to, reverse } = span;
@@ -127,9 +130,10 @@ export class Walk implements Source<PageEntry> {
 }
 
 /**
- * Builds the item for an entry of the owners' merged pages, without a further read. `agreeing` is the number of owners
- * that sent those pages. Returns null if the entry has no visible value, and undefined if only an individual read of
- * the key can tell.
+ * Builds a result of a range query or scan from what the owners have listed for one key, without reading that key. The
+ * `PageEntry` comes from merging the owners' responses, and has a state only if they agree on it. `agreeing` is the
+ * number of those owners. Returns null if the key has no visible value, and undefined if only an individual read of the
+ * key can tell.
  */
 export function agreedItem(
   parts: WalkParts,

@@ -70,7 +70,7 @@ type Loaded = Pick<
 /** Everything that was read from the data directory at startup. */
 export type Known = Counted & Loaded & Pick<NodeOptions, "facts">;
 
-/** The log names at most this many of the invalid facts. */
+/** Stored facts that are invalid are skipped at startup. The log message about that names at most this many of them. */
 const SKIPPED_SHOWN = 10;
 
 /**
@@ -102,18 +102,20 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
     decodeStartHistory(primitives, outcome, boot.boot - 1),
   );
   const history = [...earlier, { boot: boot.boot, start }];
-  // The first start needs no entry in the history, which serves to tell copies of a directory apart: all copies have
-  // the same first start.
+  // A data directory keeps a history of its starts, with a random number for each, by which two copies of it can be
+  // told apart. The first start is not written to that history, because all copies have the same first start.
   if (last !== undefined) records.push(encodeStartHistory(primitives, history));
   const meta = [...records, ...firstRecords];
 
-  // Load the journal first. It must take note of lost records before the write below makes the store forget about them.
+  // Load the journal of receipts first. If the store has lost records (`hasLosses`), the journal must record that it
+  // may lack receipts, before the write below acknowledges the loss and the store stops reporting it.
   yield* wait<void>((done) => journal.load({ hasLosses, isFirstStart: last === undefined }, done));
   if (journal.wasDamaged)
     log("warn", "deduplication records are damaged; the retry of an earlier write may fail with outcome-unknown", {});
   if (hasLosses) {
-    // The lost records may include some that were transferred from other members. So no partition counts as complete,
-    // and this node does not report any key as absent, until it has merged all partitions again (I63).
+    // The store has lost records, and they may have been in any partition, including data that was transferred from
+    // other members. So no partition counts as complete, and this node does not report any key as absent, until it has
+    // merged all partitions from their other owners again (I63).
     const nothing = new SyncedPartitions().encode(primitives, identity.partitions);
     meta.push(nothing, ...(yield* checkpointRemovals(options)), FORGET_FEED_HISTORY, UNCOUNTED_LOSS);
   }
@@ -135,8 +137,8 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
 }
 
 /**
- * Creates the journal of receipts. It uses the machine's clock until the node exists and replaces that with the
- * cluster's clock.
+ * Creates the journal of receipts, with the machine's clock. Once the node has been created, it gives the journal the
+ * cluster's clock instead, which is checked against those of the other members.
  */
 function newJournal(options: FolderBootOptions): Journal {
   const { primitives, storage, settings, identity, clock: machine } = options;
@@ -183,8 +185,9 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   if (damaged > 0) log("error", "damaged assignments; the other members send them again", { count: damaged });
   const checkpoints = yield* wait<Checkpoints>((done) => Checkpoints.load(primitives, storage, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
-  // The notes say to which members this node has sent copies of keys. If the store has lost records, newer notes may be
-  // among them, so the remaining ones cannot be trusted.
+  // A node notes on disk to which members it has sent copies of keys, because those must be asked before a tombstone is
+  // removed. If the store has lost records, some of these notes may be among them, so the remaining ones are not
+  // loaded.
   const notes = hasLosses
     ? new Map()
     : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));

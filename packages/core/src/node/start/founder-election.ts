@@ -13,13 +13,15 @@ import type { Waiting } from "../../wire/messages.js";
  */
 const FRESH_MS = 5_000;
 /**
- * How long a node waits after its start before it bootstraps a cluster. By then, all responses that it gave before a
- * restart have expired.
+ * How long a new node waits after its start before it may bootstrap a cluster. Before a restart, it may have told other
+ * new nodes that it is waiting for one of them to do so. This wait outlasts the time for which they rely on such a
+ * response.
  */
 const SETTLING_MS = 6_000;
 /**
- * If a seed address leads both to this node and to another one within this time, it is ambiguous, and this node does
- * not bootstrap a cluster.
+ * A seed's address may lead to different nodes at different times. If it has led both to this node and to another one
+ * within this time, the election of the node that bootstraps the cluster cannot rely on it, and this node does not
+ * bootstrap one.
  */
 const CHANGED_MS = 10_000;
 
@@ -50,8 +52,9 @@ export class FounderElection {
   }
 
   /**
-   * What this node responds while it is waiting, when another node asks to join: its list of seeds, and which instance
-   * it has found at the first of them.
+   * This node's response when another new node asks to join, while there is no cluster yet. It has what the other node
+   * needs to decide which of them bootstraps the cluster: this node's list of seeds, and the instance ID of the node
+   * that it has found at the alphabetically first seed.
    */
   get answer(): Waiting {
     const first = this.#places.get(this.#seeds[0] as Address)?.waiting;
@@ -67,7 +70,10 @@ export class FounderElection {
     return this.#waiting().map(([seed]) => seed);
   }
 
-  /** Records what is at a seed's address: this node itself, or another node that is waiting, with its response. */
+  /**
+   * Records which node this node has found at a seed's address: itself, or another new node that is also waiting for a
+   * cluster. In the second case, `waiting` is that node's response to the join request.
+   */
   found(address: Address, waiting: Waiting | "this node", askedAtMs: number): void {
     const before = this.#places.get(address);
     const isOther = before !== undefined && (before.waiting === "this node") !== (waiting === "this node");

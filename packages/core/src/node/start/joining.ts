@@ -16,7 +16,7 @@ import { FounderElection, type Obstacle } from "./founder-election.js";
 import { StartFailure } from "./start-failure.js";
 
 const RETRY_MS = 300;
-/** How often the log says what this node is waiting for. */
+/** While this node cannot join a cluster, the log repeats the reason at this interval. */
 const OBSTACLE_MS = 15_000;
 /**
  * A newly created join token reaches all members within this time. If the seeds still reject this node's token after
@@ -105,8 +105,8 @@ export class Joining {
   }
 
   /**
-   * Called when the node at `address` has refused the connection. If that node is this very process, the address is
-   * this node's own, which matters for the election.
+   * Called when the node at `address` has refused the connection. If that node is this very process, the seed is this
+   * node's own address. New nodes need to know that to elect the one that bootstraps the cluster.
    */
   refused(address: Address, kind: RefusalKind): void {
     if (kind === "own-process") this.#found(address, "this node", this.#options.clock.monotonicMs());
@@ -163,8 +163,8 @@ export class Joining {
   }
 
   /**
-   * Logs why this node has not joined yet. The first reason that a seed gives is logged at once, and everything else
-   * only at intervals.
+   * Logs why this node has not joined a cluster yet. The first time that a seed gives a reason (`obstacle`), it is
+   * logged at once. Otherwise the latest reason is logged at most every `OBSTACLE_MS`.
    */
   #tell(obstacle?: Obstacle): void {
     const nowMs = this.#options.clock.monotonicMs();

@@ -17,7 +17,10 @@ import { higherPromises } from "./restoring.js";
 
 export interface Reinstated {
   readonly name: string;
-  /** Why the data directory had been refused, or a text that says that it had not been. */
+  /**
+   * Why the node had been forbidden to start from this data directory, such as that it was found to be an old copy. If
+   * it had not been forbidden, the text says so.
+   */
   readonly reason: string;
 }
 

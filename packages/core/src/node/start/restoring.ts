@@ -32,8 +32,9 @@ import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 
 /**
- * A restore adds this to a member's count of starts. It is more than the member can have been started between its own
- * backup and the last backup of any other member.
+ * When a cluster is restored from backups, this is added to each member's count of how often it has started. The
+ * members' backups may be from different times, so another member's backup may know of later starts of this member. The
+ * new count must exceed those, and no member restarts this often between two backups.
  */
 const BOOTS_BETWEEN = 1_000_000;
 /**
@@ -42,7 +43,7 @@ const BOOTS_BETWEEN = 1_000_000;
  */
 const TERMS_BETWEEN = 1_000;
 
-/** The member from which a copy was made. */
+/** The member, and its cluster, whose data directory a backup is a copy of. */
 export interface CopyOf {
   readonly name: string;
   readonly cluster: string;
@@ -55,11 +56,12 @@ export function copyOf(primitives: Primitives, identity: Uint8Array | undefined)
 }
 
 /**
- * Makes the copy in `storage` a member of a new cluster. `wallMs` is the time of the restore.
+ * Makes the restored data directory in `storage` a member of a new cluster. `wallMs` is the time of the restore.
  *
- * The new cluster's ID and secret are derived from the old ones and `label`. So the copies of all members form one
- * cluster if they get the same label, and that cluster rejects the old one's messages and causal contexts. Each copy
- * has everything that its member had acknowledged, so quorums give the same results as after a power failure (I503).
+ * The new cluster's ID and secret are derived from the old ones and the text `label`. So the restored directories of
+ * all members form one cluster if they get the same label, and that cluster rejects the old one's messages and causal
+ * contexts. Each directory has everything that its member had acknowledged before its backup, so quorums give the same
+ * results as after a power failure (I503).
  */
 export function beginNewCluster(
   primitives: Primitives,
@@ -78,9 +80,9 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
   if (typeof identity !== "object" || typeof boot !== "object") return "unreadable";
   const { former } = yield* readMeta(folder, addressesMetaName, decodeAddresses);
   const renamed = renamedIdentity(primitives, identity, label);
-  // After the copy was made, the member may have created further dots, which the copies of other members contain. New
-  // dots differ from those because the count of starts is now much higher. It also exceeds the counts that the other
-  // copies know for this member.
+  // Raise the member's count of starts by far. After its backup was taken, the member may have created further dots,
+  // which other members' backups contain. The count of starts is part of each new actor, so the dots that the member
+  // creates from now on differ from those. The new count also exceeds any that the other backups know for this member.
   const later = { ...boot, boot: boot.boot + BOOTS_BETWEEN, clean: false, unproven: [] };
   const meta = [
     encodeIdentity(primitives, renamed),
@@ -105,17 +107,19 @@ function* originalMembers({ primitives, storage }: Folder, identity: Identity): 
   return published.flatMap(({ instance, value }) => {
     const fact = decodeAddressFact(primitives, value);
     if (fact === undefined) return [];
-    // Other copies may know of a few later starts of the original member. So put the boundary halfway to the restored
-    // member's count of starts.
+    // `restoredFrom` tells the original member from the restored one by their counts of starts: the restore has added
+    // `BOOTS_BETWEEN` to that count. Other members' backups may know of a few later starts of the original than this
+    // backup does, so put the boundary halfway between the two counts.
     return { instance, address: fact.address, restoredFrom: (fact.starts.at(-1)?.boot ?? 0) + BOOTS_BETWEEN / 2 };
   });
 }
 
 /**
- * Returns the writes that raise this member's consensus promise for every partition far above its current one.
+ * Returns the writes that raise this restored member's consensus promise for every partition far above its current one.
  *
- * Copies that were made at different times may hold votes from terms that this copy has not seen. With the higher
- * promise, no such vote can outrank a write of the new cluster, even if the member that holds it is started late.
+ * The members' backups may be from different times, so another member may hold votes from terms that this member's
+ * backup has not seen. With the higher promise, no such vote can outrank a write of the new cluster, even if the member
+ * that holds it is started late.
  */
 export function* higherPromises(
   { primitives, storage }: Folder,
@@ -124,7 +128,8 @@ export function* higherPromises(
 ): Task<MetaWrite[]> {
   const table = yield* wait<AssignmentTable>((done) => AssignmentTable.load({ primitives, storage, partitions }, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
-  // Leave a damaged promise as it is, because the damage makes the member merge that partition again.
+  // Do not overwrite a promise whose record is unreadable. When the member starts and finds that damage, it fetches the
+  // partition again from the other owners before it votes there.
   const intact = table.all().filter(({ partition }) => !promises.unreadable.includes(partition));
   return intact.flatMap(({ partition, assignment }) => {
     const promise = promises.of(partition);
@@ -157,7 +162,8 @@ function renamedIdentity(primitives: Primitives, identity: Identity, label: stri
   const bytes = room.subarray(0, size + 1);
   const clusterId = primitives.hash64(bytes, identity.clusterId) | 1n;
   const secret = new Uint8Array(identity.secret.length);
-  // Fill the secret in two parts, because a hash is only half as long.
+  // Derive the new cluster's secret from the old secret and the label. A hash is only half as long as a secret, so two
+  // hashes are needed, which differ in the first byte of their input.
   for (let at = 0; at < secret.length;) {
     bytes[0] = at;
     const part = primitives.keyedHash(identity.secret, bytes);

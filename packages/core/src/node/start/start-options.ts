@@ -26,7 +26,10 @@ export interface AccessOptions {
    * store, so that no backup contains it.
    */
   readonly memberKey: Uint8Array | undefined;
-  /** Stores the members' shared key. `done` is called when the key is on disk, or could not be written. */
+  /**
+   * Stores the shared key with which members authenticate to each other. `done` gets true when the key is on disk, or
+   * false if it could not be written.
+   */
   readonly keepMemberKey: (key: Uint8Array, done: (isKept: boolean) => void) => void;
   /** The HMAC function for users' grants, and for the keys that sign them. */
   readonly hmac: Hmac;
@@ -51,7 +54,10 @@ export interface StartOptions {
   readonly storage: Storage;
   readonly network: Network;
   readonly log: Log;
-  /** Counts faults for the metrics and the log; undefined if only the node itself reports them. */
+  /**
+   * The object that counts faults, such as a full disk, for the metrics and the log. Pass one if code outside the node
+   * reports faults too. Otherwise the node creates its own.
+   */
   readonly faults?: Faults;
   /**
    * Defines the indexes of buckets that have none in their settings, such as the DynamoDB API's tables. It must be the

@@ -55,7 +55,10 @@ export class Starter implements NetworkHandler {
   #node: Node | undefined;
   #access: Access | undefined;
   readonly #credentials: OwnCredentials;
-  /** The scope of the startup task, which runs before the node and its jobs exist. */
+  /**
+   * The `Scope` in which the startup task runs, and by which it can be canceled. Other tasks belong to the node's
+   * background jobs, which do not exist yet during startup.
+   */
   readonly #scope: Scope;
 
   constructor(options: StartOptions) {
@@ -86,9 +89,9 @@ export class Starter implements NetworkHandler {
     if (to === undefined) return greeting;
     const marked = this.#withMarks(greeting, to);
     const proven: Hello = this.#access?.proofs?.greet(marked, to) ?? marked;
-    // On the wire, the name of the member that this node expects at the address (`sought`) is appended to the
-    // credential field. So it is sent only if the other side does not rely on that field: members authenticate by a
-    // challenge instead, or need not authenticate at all.
+    // A node that connects to an address tells the other side which member it expects there (`sought`). On the wire,
+    // that name is appended to the handshake's credential field. So it is sent only if the other side does not rely on
+    // that field: if members authenticate by a challenge instead, or need not authenticate at all.
     const hasRoom = proven.challenge !== undefined || this.#access?.isRequired !== true;
     const sought = typeof to === "string" && hasRoom ? this.#node?.expectedAt(to) : undefined;
     return sought === undefined ? proven : { ...proven, sought };
@@ -109,9 +112,9 @@ export class Starter implements NetworkHandler {
     // the refusal that follows.
     if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
     const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
-    // Add the data by which members recognize copies of data directories, except for a peer with this node's own
-    // instance ID. That peer runs from a copy of this directory, and learns that this node is running when its proof is
-    // refused.
+    // Add to the handshake the data by which members recognize that a data directory is a copy. Leave it out for a peer
+    // that has this node's own instance ID, and so runs from a copy of this directory. That peer learns in another way
+    // that this node is running: its response to the challenge is refused.
     return answer && (hello.instance === answer.instance ? answer : this.#withMarks(answer, hello));
   }
 
@@ -212,8 +215,9 @@ export class Starter implements NetworkHandler {
     const identity = yield* readMeta(this.#options, identityMetaName, decodeIdentity);
     if (identity === "damaged") return unusable("whose it is", "its identity record");
     if (identity !== undefined) return yield* this.#resume(identity);
-    // The first start stores the identity and the boot record in one batch. So a data directory with only a boot record
-    // is not new: it has lost its identity, and its records belong to some cluster.
+    // There is no identity record. The first start stores that in one batch with the boot record, which counts the
+    // node's starts. So a data directory that has a boot record is not new: it has lost its identity, and its records
+    // belong to some cluster.
     const wasStarted = yield* readMeta(this.#options, bootMetaName, (_, { kind }) => kind !== "absent");
     if (wasStarted) return unusable("whose it is", "its identity record");
     return yield* this.#options.settings.seeds.length > 0 ? this.#join() : this.#found();

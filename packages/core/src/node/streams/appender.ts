@@ -30,8 +30,8 @@ interface Job extends Batch {
 const RENEW_AFTER_PAGES = 64;
 const RENEW_AFTER_MS = 10_000;
 /**
- * The most batches that may be queued for one shard. Each node sends one batch at a time, so only batches whose senders
- * have timed out can approach this number.
+ * The most batches of changes that may wait to be appended to one shard of a stream. Each node sends one batch at a
+ * time, so the queue can approach this length only through batches whose senders have timed out.
  */
 const JOBS_MAX = 1_024;
 
@@ -78,9 +78,12 @@ export class Appender {
   }
 
   /**
-   * Returns the changes for the next page: those in the queued batches that the shard lacks, as many as fit. It
-   * responds at once to batches that the shard already has, and to those whose duplicates could be in pages that it no
-   * longer remembers.
+   * Returns the changes for the shard's next page: those in the queued batches that the shard does not have yet, as
+   * many as fit.
+   *
+   * Two kinds of batches get their response at once. A batch whose changes are all in the shard is done. And the
+   * appender remembers only the most recent pages, so it cannot check a batch whose changes might be in older ones. The
+   * sender is told to search those pages itself.
    */
   #nextPage(): StreamChange[] {
     const forgotten = this.#length - this.#pages.length;
@@ -97,7 +100,10 @@ export class Appender {
     return [...lacking.values()].slice(0, countFitting(lacking.values()));
   }
 
-  /** Finds the shard's last page, and writes its number into the shard's anchor register. */
+  /**
+   * Finds the shard's last page, and writes that page's number into the shard's *anchor*: the register that tells
+   * readers and other appenders which pages exist.
+   */
   #renew(): void {
     const atMs = this.#nowMs;
     const visit = ({ entries }: { readonly entries: readonly StreamChange[] }): boolean => (this.#note(entries), true);

@@ -22,7 +22,10 @@ export interface PublisherOptions {
   readonly scope: Scope;
   readonly pages: ShardPages;
   readonly deadlines: Deadlines;
-  /** Returns the member that should append to the shard, leaving out those in `passed`, which have already failed. */
+  /**
+   * Returns the member that should write the next changes to the stream's shard. The members in `passed` are left out,
+   * because they have already failed to. Undefined if no member is left.
+   */
   readonly appenderOf: (passed: readonly string[]) => string | undefined;
   readonly ask: (member: string, message: Append, done: (reply: Message | NoReply) => void) => Cancel | void;
 }
@@ -34,9 +37,10 @@ interface Queued extends StreamChange {
 }
 
 /**
- * How long a known length of the shard is given to new changes as their `floor`, the page after which the appender
- * checks for duplicates. An older length would still be a valid lower bound, but could lie before the pages that the
- * appender remembers, which forces a slow search.
+ * Each new change in an outbox gets a `floor`: the number of pages that the shard had when the change was made. The
+ * appender looks for duplicates of the change only in later pages. This is how long the last known number of pages is
+ * used for that. An older number would still be correct, but could lie before the pages that the appender remembers,
+ * which forces a slow search.
  */
 const FLOOR_FRESH_MS = 2_000;
 /** The estimated memory of a queued change, not counting its stream record. */
@@ -50,14 +54,19 @@ export class Publisher {
    */
   readonly #queue = new Map<string, Queued>();
   #queueBytes = 0;
-  /** The IDs of changes that are already in the shard, but may not have been removed from their outboxes yet. */
+  /**
+   * The IDs of changes that are already in the stream's shard, but may still be in their registers' outboxes. If an
+   * outbox offers such a change again, it is skipped.
+   */
   readonly #published = new Set<string>();
   /**
    * The IDs, by key hash, of registers with a change that cannot be sent yet, because it lacks a `floor`: a lower bound
    * of its position in the shard.
    */
   readonly #floorless = new Map<bigint, Uint8Array>();
-  /** The callbacks of writers that wait for their change to be published, keyed by the change's ID. */
+  /**
+   * The callbacks of writes whose response is held back until their change is in the stream, keyed by the change's ID.
+   */
   readonly #waiting = new Map<string, () => void>();
   #known = { length: 0, atMs: -Infinity };
   #isSending = false;
@@ -140,8 +149,10 @@ export class Publisher {
       if (!reply.isDone) return yield* this.#search(floor, reply.length);
       this.#known = { length: reply.length, atMs: this.#nowMs };
       this.#finish(batch);
-      // The shard's length is known now. Run a round on each register that had a change without a `floor`. The round
-      // stores that length as the floor, and offers the outbox again.
+      // The shard's number of pages is known now. Some changes could not be sent because it was unknown when they were
+      // made, so that they have no `floor`: the page after which the appender looks for duplicates. Run a consensus
+      // round on each of their registers. That stores the number as their floor, and offers the outbox to this
+      // publisher again.
       const floorless = [...this.#floorless.values()];
       this.#floorless.clear();
       for (const id of floorless) this.#empty(id, NO_BALLOT, () => {});
@@ -156,13 +167,14 @@ export class Publisher {
   }
 
   /**
-   * Reads the pages that the appender no longer remembers, those above `floor` up to `last`, to find out which queued
-   * changes the shard already has. Returns false if the pages could not be read.
+   * Finds out which of the queued changes are already in the shard, by reading its pages above `floor`, up to and
+   * including `last`. This is needed when the appender cannot check for duplicates itself, because it remembers only
+   * the pages after `last`. Returns false if the pages could not be read.
    */
   *#search(floor: number, last: number): Task<boolean> {
     const { pages } = this.#options;
-    // Search only for the changes that are queued now. One that is queued during the search could be in a page that has
-    // already been passed.
+    // Search the pages only for the changes that are queued now. A change that is queued during the search could be in
+    // a page that the search has already read, and would wrongly count as absent from it.
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
     const found: Queued[] = [];
     const visit = ({ entries }: { readonly entries: readonly StreamChange[] }, number: number): boolean => {

@@ -85,8 +85,9 @@ export class ShardPages {
       }
       const next = bytes > count * SMALL_PAGE_BYTES ? 1 : Math.min(2 * count, PAGES_AT_ONCE_MAX);
       const goOn = (): void => this.walk(from + count * step, step, visit, done, next);
-      // Reads may complete synchronously. So once the batches stop growing, continue from a timer, or a long walk would
-      // overflow the stack and hold up other requests.
+      // Reads of pages may complete synchronously. So once the number of pages that are read at once stops growing,
+      // read the next ones from a timer. Otherwise reading many pages would overflow the stack, and hold up other
+      // requests.
       if (next > count) goOn();
       else this.parts.environment.clock.after(0, goOn);
     });

@@ -44,8 +44,9 @@ export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<Stream
   const walkFrom = (first: number): void =>
     pages.walk(first, 1, isEarlier, (walked) => reply(walked.ok ? ok({ page: walked.value, offset: 0 }) : walked));
   /**
-   * Binary search for the first page written at or after `atMs`. The pages up to `earlier` are older than that, or have
-   * expired. The page `later` is recent enough, or lies beyond the last page that the anchor records.
+   * Binary search for the shard's first page that was written at or after `atMs`. The pages up to the number `earlier`
+   * are known to be older than that, or have expired. The page `later` is recent enough, or lies beyond the last page
+   * that the shard's anchor register records.
    */
   const bisect = (earlier: number, later: number, probe = earlier + Math.floor((later - earlier) / 2)): void => {
     if (later - earlier <= 1) return walkFrom(later);
@@ -59,8 +60,9 @@ export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<Stream
     if (!read.ok) return reply(read);
     if (read.value === undefined) return reply(ok(BEGINNING));
     const { start, length } = read.value;
-    // Probe the first page first. Most readers want either the end of the stream, or all of a stream whose pages have
-    // not begun to expire.
+    // Begin the binary search with the oldest page instead of the middle one, and skip it for the end of the stream
+    // (Infinity). Most readers want either that end, or the whole stream, and one read settles the second case while no
+    // page has expired.
     bisect(atMs === Infinity ? length : start, length + 1, start + 1);
   });
 }

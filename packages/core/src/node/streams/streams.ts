@@ -35,7 +35,10 @@ export interface StreamsOptions {
   readonly recorderOf: RecorderOf | undefined;
 }
 
-/** If a member has not appended a batch within this time, the next owner of the shard is asked. */
+/**
+ * How long to wait for the member that was asked to append a batch of changes to a stream's shard. After that, the
+ * batch is sent to the next owner of the shard.
+ */
 const APPEND_TIMEOUT_MS = 2_000;
 
 export class Streams implements Outboxes, StreamAccess {
@@ -61,7 +64,8 @@ export class Streams implements Outboxes, StreamAccess {
   publish(key: KeyId, outbox: Outbox, done?: () => void): void {
     const last = outbox.at(-1);
     if (last !== undefined && done !== undefined) this.#publisherOf(last.shard).wait(key, last.version, done);
-    // An outbox can have changes for several shards, if its bucket's stream was replaced by a new one.
+    // A register's changes normally all go to one shard. But if the table's stream was replaced by a new one, its
+    // outbox can still have changes for a shard of the old stream.
     for (const shard of new Set(outbox.map((change) => change.shard))) {
       const changes = outbox.filter((change) => change.shard === shard);
       this.#publisherOf(shard).offer(key, changes);
@@ -94,7 +98,10 @@ export class Streams implements Outboxes, StreamAccess {
     return [...this.#publishers.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
-  /** Discards the publishers and appenders of shards that are no longer being written. */
+  /**
+   * Frees the memory of the objects that send and append changes to a shard (`Publisher`, `Appender`), for the shards
+   * that are no longer being written. It is called periodically.
+   */
   tick(): void {
     for (const shards of [this.#publishers, this.#appenders])
       for (const [shard, { isIdle }] of shards) if (isIdle) shards.delete(shard);

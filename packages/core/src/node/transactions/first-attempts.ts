@@ -11,9 +11,9 @@ import type { OperationName } from "../../consensus/receipts.js";
 import type { Reply } from "../api/api.js";
 
 /**
- * The failure for a first attempt whose ID has already been used by a retry. The request is either a delayed first
- * attempt, for which no SDK is waiting any more, or a new call that reuses the ID. So the message is written for the
- * second case.
+ * The failure for a request of an AWS SDK that says it is a first attempt, although a retry with the same invocation ID
+ * has already run. The request is either the delayed first attempt of that call, for which no SDK is waiting any more,
+ * or a new call that reuses the ID. Only in the second case does anyone read the message, so it is written for that.
  */
 export const OVERTAKEN = fail(
   "idempotency-mismatch",
@@ -25,8 +25,9 @@ export function firstAttemptName(rng: Rng, id: bigint): OperationName {
 }
 
 /**
- * Runs the operation under its idempotency key. If a different call has already used that key, and the operation has a
- * random spare ID (`spareId`), it runs again under that ID.
+ * Runs the operation under its idempotency key, which is derived from an AWS SDK's invocation ID. Tests may use the
+ * same invocation ID for different calls. So a first attempt also has a random second ID (`spareId`). If another call
+ * turns out to have used its idempotency key, it runs again with that second ID as its key.
  */
 export function runAsOwnCall<O extends { readonly name?: OperationName | undefined }, T>(
   operation: O,

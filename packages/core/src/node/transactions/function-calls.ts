@@ -53,8 +53,8 @@ type Values = readonly (Uint8Array | undefined)[];
 const GET: KeyOperation = { op: "get", condition: { match: undefined, noneMatch: undefined }, value: undefined };
 const NO_BYTES = new Uint8Array();
 /**
- * The room allowed for the metadata in one read's result, in addition to its value: the version, the content type and
- * the writer.
+ * When several registers are read in one transaction, the total size of the results is limited. This many bytes are
+ * allowed for each result in addition to its value, for the version, the content type and the writer's name.
  */
 const FOUND_BYTES = 1024;
 /**
@@ -66,8 +66,9 @@ const REFUSALS_BYTES_MAX = 40 * 1024 * 1024;
 export class FunctionCalls implements Functions {
   readonly #options: FunctionCallsOptions;
   /**
-   * The record names generated for transactions that have no idempotency token, keyed by the transaction object. A
-   * further attempt with the same object thereby uses the same record.
+   * The names of the transaction records that were generated for transactions without an idempotency key, keyed by the
+   * `FunctionTransaction` object. A retry that passes the same object thereby finds the same record, and is not applied
+   * twice.
    */
   readonly #names = new WeakMap<object, Uint8Array>();
 
@@ -251,9 +252,11 @@ function isOnVersions<A>(operation: Operation<A> | VersionsOperation<A>): operat
 }
 
 /**
- * Extracts the values that an atomic read has found, or fails if they exceed `bytesMax`. The cast is safe, because
- * plain reads have no condition that could fail. Findings are missing only if the values read so far were already too
- * large.
+ * Extracts the values from the `findings` of an atomic read of several registers, or fails if together they exceed
+ * `bytesMax`.
+ *
+ * The cast is safe: a finding is "failed" only if its read had a condition, and these reads have none. The read stops
+ * early, and leaves findings out, only if the values so far were already too large, in which case this function fails.
  */
 function valuesIn(findings: Findings, bytesMax: number): Outcome<Values> {
   const values = (findings as readonly Found[]).map((found) => found?.value?.bytes);

@@ -26,8 +26,9 @@ import type { Records } from "./records.js";
 export interface Waiter {
   readonly deadlineAtMs: number;
   /**
-   * The waiter's age, by which it may abort a younger transaction that is in its way (wound-wait). If this is absent,
-   * the waiter aborts only transactions whose coordinator seems dead.
+   * When the waiting write or transaction first began. If it is older than the transaction whose intent is in its way,
+   * it may abort that one (the *wound-wait* rule, which prevents deadlocks). If this is absent, it aborts only
+   * transactions whose coordinator seems dead.
    */
   readonly seniority?: Seniority;
   /** Returns false once the waiter's own transaction can no longer commit, so that it need not keep waiting. */
@@ -55,8 +56,9 @@ export class MetIntents implements Intents {
   readonly lines: KeyLines;
   #tidying = 0;
   /**
-   * Called with the key of a system register that `WRITE_MARKED` has flagged as having unfinished work
-   * (consensus/marks.ts).
+   * Called when background work finds a register of the system bucket whose writer has flagged it as having unfinished
+   * work, with the function `WRITE_MARKED` (consensus/marks.ts). It gets the register's key, so that the work can be
+   * completed even if that writer has died.
    */
   onMark: (key: string) => void = () => {};
 
@@ -144,13 +146,15 @@ export class MetIntents implements Intents {
       const fate = fateOf(record, id, intent);
       if (fate !== "pending" || record === undefined) return done(ok(verdictOf(fate, intent)));
       if (isWanted?.() === false) return done(CONFLICT);
-      // Measure the coordinator's silence from its last sign of life. The attempt may have waited long for this key,
-      // but its coordinator was still alive when it wrote the intent.
+      // Abort the transaction that holds the key if its coordinator has been silent for too long, and so seems dead.
+      // Count from the later of the attempt's start and the writing of this intent: the attempt may have waited long
+      // for this key, but its coordinator was still alive when it wrote the intent.
       const aliveAtMs = Math.max(record.begunAtMs, stampMs(intent.stamp));
       const ageMs = Math.max(clock.monotonicMs() - sinceMs, clock.wallMs() - aliveAtMs);
       if (ageMs >= patienceMsOf(record)) return abort(record, "takeovers");
-      // An older waiter aborts the transaction, but not at the first poll: most transactions finish sooner than an
-      // abort would.
+      // If the waiting request is older than the transaction that holds the key, it aborts that transaction
+      // (wound-wait). But it does not do so the first time that it looks at the transaction's record, because most
+      // transactions finish sooner than an abort would.
       const isOlder = seniority !== undefined && isSenior(seniority, { firstAtMs: record.firstAtMs, name });
       if (isOlder && looks > 0) return abort(record, "wounds");
       if (!this.hasTimeUntil(deadlineAtMs)) return done(CONFLICT);
@@ -170,11 +174,13 @@ export class MetIntents implements Intents {
   }
 
   /**
-   * Cleans up a register in which background work has found the `intent` field set. There are three cases:
+   * Cleans up a register whose `intent` field background work has found to be set. That field has three uses:
    *
-   * - A system register is flagged as having unfinished work, which is passed to `onMark`.
-   * - A transaction's record is unfinished. If it is old enough, this node finishes the transaction.
-   * - An ordinary key has an intent. It is resolved if its transaction is decided.
+   * - In a register of the system bucket, it can be a flag by which the writer says that it has more work to do. The
+   *   register's key is passed to `onMark`.
+   * - In a transaction's record, it says that the transaction is unfinished. If that is old enough, this node finishes
+   *   it.
+   * - In an ordinary key, it is a transaction's intent. It is resolved if that transaction is decided.
    */
   tidy(id: Uint8Array, content: Content): void {
     const marked = this.#markedKeyOf(id);
@@ -196,8 +202,9 @@ export class MetIntents implements Intents {
   #takeOver(name: Uint8Array, content: Content, done: () => void): void {
     const { clock, primitives } = this.environment;
     const record = recordIn(primitives.text, content);
-    // Leave a recent transaction to its coordinator. The age is an absolute value, so that a record which a wrong clock
-    // has dated in the future is not left alone for long.
+    // Do not finish a transaction that began recently: its coordinator is probably still at work. The age is an
+    // absolute value, so that a transaction's record which a wrong clock has dated far in the future does not count as
+    // recent.
     if (record === undefined || Math.abs(clock.wallMs() - record.begunAtMs) < limits.transactionPatienceMaxMs)
       return done();
     this.records.finish(name, record, (isFinished) => {

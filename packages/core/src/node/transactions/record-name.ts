@@ -19,8 +19,10 @@ const HEX = "0123456789abcdef";
 const TRIES_MAX = 8_192;
 
 /**
- * Returns the name of a transaction's record. With an idempotency key, every node derives the same name, which differs
- * for each `use`. Without one, the name is random.
+ * Returns the name of a transaction's record, the hidden register that stores its outcome. With an idempotency key,
+ * every node derives the same name, so that a retry finds the record. The name also depends on `use`, the kind of
+ * transaction, so different kinds do not share a record even if they have the same idempotency key. Without an
+ * idempotency key, the name is random.
  */
 export function recordNameOf(
   { primitives, identity, clock, rng }: Environment,

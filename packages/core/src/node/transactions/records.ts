@@ -148,15 +148,17 @@ export class Records {
   }
 
   /**
-   * Marks a committed transaction's record as finished, which removes its list of keys. This waits while a backup
-   * pauses the node: one member's snapshot may still contain the intents, and restoring those needs a record that lists
-   * them (I487).
+   * Marks a committed transaction's record as finished, after all its intents have been resolved. That removes the list
+   * of the transaction's keys from the record.
+   *
+   * This waits while a backup has paused the node. One member's snapshot may have been taken while the intents still
+   * existed, and after a restore, they can be resolved only with a record that lists them (I487).
    */
   #noteFinished(attempt: Attempt, done: (isFinished: boolean) => void): void {
     this.backupPauses.run((ended) => {
       const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
-      // A backup's pause that begins from now on need not wait for this write, because the intents are already
-      // resolved.
+      // Tell `backupPauses` at once that this work has ended. A backup that begins from now on need not wait for the
+      // write below: the transaction's intents are already resolved, so none of its snapshots can contain one.
       ended();
       this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
         done(noted.ok),

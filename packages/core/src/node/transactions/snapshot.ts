@@ -37,8 +37,8 @@ export function readSnapshot(
   deadlineAtMs: number,
   done: Reply<Findings | undefined>,
 ): void {
-  // While this epoch is open, no new tombstone is removed. So if a key has no record in both reads, it cannot have been
-  // written and deleted in between.
+  // Register this read with `epochs`, which keeps tombstones that are written from now on from being garbage collected
+  // until the read ends. So if a key has no record in both reads, it cannot have been written and deleted in between.
   const epoch = epochs.enter();
   const findings: (Found | "failed")[] = reads.map(() => undefined);
   const versions = new Map<KeyRead, Ballot>();
@@ -74,12 +74,13 @@ export function readSnapshot(
     );
   };
 
-  // A check for one specific version needs only the second read. The client saw that version before it sent the
-  // request, which serves as the first read.
+  // A key that the transaction only checks for one specific version is read once, in the second pass. The client saw
+  // that version before it sent the request, which serves as the first of the two reads.
   const named = reads.filter(
     ({ argument }) => argument.op === "check" && onlyVersion(argument.condition) !== undefined,
   );
   const others = reads.filter((read) => !named.includes(read));
-  // If only one key needs a first read, it needs no second: the moment of that read is the moment of the snapshot.
+  // Read the keys in two passes. But if only one key is in the first pass, it need not be read again: the snapshot is
+  // then of the moment at which that key was read.
   collect(others, () => (goesOn() ? collect(others.length === 1 ? named : reads, end) : end()));
 }

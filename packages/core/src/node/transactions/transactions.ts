@@ -54,7 +54,11 @@ const NO_BYTES = new Uint8Array();
  * content type and the writer.
  */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
-/** How long a transaction tries to create its record when most of that record's owners seem down, before it fails. */
+/**
+ * How long a transaction tries to create its record, the hidden register that stores its outcome, when most of that
+ * register's owners seem down. It then fails early, so that the client can try another idempotency key, whose record
+ * has other owners.
+ */
 const AWAY_RECORD_MS = 250;
 const TOO_MUCH_READ = fail(
   "too-large",
@@ -88,8 +92,8 @@ export class Transactions {
     const planned = this.#refusalOf(command) ?? this.#stepsOf(command);
     if (!planned.ok) return reply(planned);
     const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
-    // A read-only transaction needs no record, unless it has an idempotency key: only a stored record can give a retry
-    // the same response.
+    // A read-only transaction is run as a snapshot read, without two-phase commit or a transaction record. The
+    // exception is one with an idempotency key, because only a stored record can give a retry the same response.
     if (idempotencyKey === undefined && !operations.some(isWrite))
       this.#read(command, planned.value, SNAPSHOTS_MAX, deadlineAtMs, reply);
     else this.#commit(command, planned.value, maybeRetry, deadlineAtMs, reply);
@@ -221,8 +225,9 @@ export class Transactions {
         isWrite(operations[at] as Operation) ? stampMs(buckets.recentDeletionOf(id)) : [],
       ),
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
-      // Do not commit if a key's bucket was deleted meanwhile. An intent that had to wait may have been stored after
-      // the deletion, and its value would appear in a new bucket of the same name (I233).
+      // Do not commit if the bucket of one of the keys was deleted while the transaction ran. If the transaction had to
+      // wait for that key, its intent may have been stored after the deletion, and its value would appear in a new
+      // bucket of the same name (I233).
       obstacle: () => (steps.some(({ id }) => buckets.isDeletedSince(id, heard)) ? BUCKET_DELETED.failure : undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "exists",
       answerOf: (outcomes) => {
@@ -232,8 +237,9 @@ export class Transactions {
         return { answer: isNamed && own.ok ? this.#encode(own.value) : NO_BYTES, commits: isCommitted(own) };
       },
     };
-    // A request that uses a reservation but writes nothing only gives that reservation up. Remove it from the keys'
-    // queues now, so that it cannot start while this request runs.
+    // `reserved` names a *reservation*: an earlier request by which the client has locked these keys until it sends its
+    // writes. A request that names one but writes nothing only gives it up. The reservation may still be waiting in
+    // this node's queues for its keys, so remove it from them now, or it could start while this request runs.
     if (reserved !== undefined && !operations.some(isWrite)) this.intents.lines.release(reserved);
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
       const answer = outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome;

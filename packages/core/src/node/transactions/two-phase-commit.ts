@@ -20,8 +20,8 @@ import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 import type { Stepped } from "./records.js";
 
 /**
- * What a transaction does at one key. `function` must have been wrapped by `claiming`, so that it stores its change as
- * an intent instead of applying it.
+ * What a transaction does at one key (a *step*). `function` must have been wrapped with the helper `claiming`, so that
+ * it stores its change as an intent, a pending write that locks the key, instead of applying it.
  */
 export interface KeyStep<Argument> {
   readonly id: Uint8Array;
@@ -52,7 +52,10 @@ export interface Plan<Argument> {
   readonly isReservation: boolean;
   /** Whether the transaction goes to the front of this node's queues for its keys. */
   readonly isUrgent?: boolean;
-  /** The steps at whose keys the transaction queues behind earlier transactions on this node. By default, all steps. */
+  /**
+   * This node has a queue for each key, in which its transactions wait for each other instead of competing. These are
+   * the steps for whose keys the transaction joins those queues. By default, it joins them for all steps.
+   */
   readonly queued?: readonly KeyStep<Argument>[];
   /**
    * Whether an earlier request with the same idempotency key may have committed this transaction. Only the
@@ -60,8 +63,9 @@ export interface Plan<Argument> {
    */
   readonly mayHaveCommitted?: boolean;
   /**
-   * Set if the transaction takes over the keys of the client's reservation. It is sent along with each claim, and drops
-   * the reservation's intent at that key.
+   * Set if the client has locked the keys beforehand, with a *reservation*: an earlier transaction that only leaves its
+   * intents on them. This verdict says that the reservation's intents are to be dropped. It is sent to each key along
+   * with this transaction's own intent, which thereby replaces the reservation's.
    */
   readonly verdict: Verdict | undefined;
   /** If the steps' results together exceed this size, no further step begins, and the transaction is refused. */
@@ -74,8 +78,8 @@ export interface Plan<Argument> {
    */
   readonly deletedAtMs?: readonly number[];
   /**
-   * A last check, which is called after the keys have been claimed. If it returns a failure, the transaction is aborted
-   * with it.
+   * A last check before the commit, which is called after the transaction has locked its keys with intents. If it
+   * returns a failure, the transaction is aborted with that failure.
    */
   obstacle?(): Failure | undefined;
   /**
@@ -118,8 +122,9 @@ interface Claims {
   /** Whether the transaction must be refused, because a step's function has refused, or the results are too large. */
   isRefused: boolean;
   /**
-   * The first failure that is not a step's refusal, such as a missed quorum. It ends the attempt without giving the
-   * transaction a final outcome.
+   * The first failure at any key that is not a refusal by the transaction's own function (such as a failed condition),
+   * for example a missed quorum. It ends this attempt without giving the transaction a final outcome, so a retry may
+   * still commit.
    */
   failure: Failure | undefined;
 }
@@ -143,9 +148,11 @@ export class TwoPhaseCommit<Argument> {
   }
 
   /**
-   * Starts the transaction, after it has waited in this node's queues for its keys. If it has to wait, the record is
-   * read meanwhile. A retry of a transaction that has already begun then skips the queues, so that it gets the first
-   * outcome rather than `transaction-conflict` (I373).
+   * Starts the transaction, after it has waited behind this node's earlier transactions on the same keys.
+   *
+   * If it has to wait, the transaction's record is read meanwhile. If that shows that this request is a retry of a
+   * transaction that has already begun, it stops waiting. So it gets that transaction's outcome, rather than timing out
+   * with `transaction-conflict` (I373).
    */
   begin(): void {
     const { name, isReservation, isUrgent = false, steps, queued = steps } = this.plan;
@@ -159,8 +166,9 @@ export class TwoPhaseCommit<Argument> {
     if (turn.ok) this.#turn = turn.value;
     else if (this.plan.isReservation) return this.#fail(turn.failure);
     else {
-      // The transaction did not get to the front of its queues. But if an earlier request has begun it, it may still
-      // commit, so this request must go on and find the outcome.
+      // The request has failed while it waited behind other transactions on the same keys. But if it is a retry, an
+      // earlier request may have begun the transaction, which may still commit. In that case this request must go on
+      // and find the outcome.
       const begun = yield* this.#hasBegun();
       if (!begun.ok) return this.#failAtRecord(begun.failure);
       if (!begun.value) {
@@ -176,13 +184,14 @@ export class TwoPhaseCommit<Argument> {
 
   *#attempt(): Task<Ending> {
     const { plan } = this;
-    // Write the record before any intent, so that a request which finds an intent can look the attempt up there, and
-    // abort it.
+    // Store the attempt in the transaction's record before any of its intents is written. Another request that finds
+    // such an intent can then always look the attempt up there, and abort it.
     const begun = yield* this.#beginAtRecord();
     if (!begun.ok) return this.#failAtRecord(begun.failure);
     const record = begun.value.record as TransactionRecord;
-    // The record may be from an earlier request with the same idempotency key. Its decision stands, unless buckets that
-    // it wrote have been deleted since. If all of them have, the transaction runs again, and if only some, it is
+    // The transaction's record may be from an earlier request with the same idempotency key. The outcome that it stores
+    // then applies to this request too, unless buckets to which the transaction wrote have been deleted since. If all
+    // of those buckets have been deleted, the transaction runs again as a new one. If only some have, the request is
     // rejected.
     const { version, isChanged } = begun.value;
     const deleted = plan.deletedAtMs?.filter((atMs) => atMs > record.begunAtMs).length ?? 0;
@@ -192,7 +201,8 @@ export class TwoPhaseCommit<Argument> {
     if (record.state !== "pending") return yield* this.#answer(record);
     this.#mayCommit = !isChanged;
 
-    // Phase one: each key checks its step and stores an intent, which keeps other writes away until the decision.
+    // Phase one: run the transaction's function at each key. That checks the key's condition, and stores the change as
+    // an intent, which keeps other writes away from the key until the transaction is decided.
     const claims = yield* this.#claimAll(record);
     const { outcomes, ballots, isRefused } = claims;
     const failure = claims.failure ?? plan.obstacle?.();
@@ -301,11 +311,12 @@ export class TwoPhaseCommit<Argument> {
       if (answer.kind === "done") {
         const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
         if (claimed !== undefined) return ok(ok(claimed));
-        // This round has only resolved the other transaction's intent, and has not claimed the key. Claim it again.
+        // This write to the key has only resolved another transaction's intent, and has not stored this transaction's
+        // own. Run the step again.
         verdict = undefined;
       } else {
-        // Another transaction has locked the key. Wait for its outcome, and send that along with the next claim, which
-        // resolves its intent.
+        // Another transaction's intent has locked the key. Wait for that transaction's outcome, and send it along (as
+        // `verdict`) when running this step again, so that the other intent is applied or dropped first.
         const decided = yield* waitFor<Outcome<Verdict>>("another transaction", (done) =>
           intents.waitFor(step.id, answer.seen.content, waiter, done),
         );
@@ -318,8 +329,9 @@ export class TwoPhaseCommit<Argument> {
   // ── Phase two ──
 
   /**
-   * Stores the decision that the transaction is refused. A key whose own step refused has no intent, so it is left out
-   * of the cleanup, unless an earlier attempt may have left one there.
+   * Stores in the transaction's record that it is refused, for example because a condition has failed. The
+   * transaction's intents are then removed. A key at which the function itself refused has no intent, so that key is
+   * skipped, unless an earlier attempt may have left one there.
    */
   #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): Task<Ending> {
     const keys = pending.keys.filter((_, at) => pending.attempts > 1 || outcomes[at]?.ok !== false);
@@ -327,9 +339,11 @@ export class TwoPhaseCommit<Argument> {
   }
 
   /**
-   * Responds to a reservation, and leaves its attempt pending, so that its keys stay locked. With several keys, the
-   * record is read first. If the attempt is still pending, it held all its keys at the same moment, so the values that
-   * it read are a consistent snapshot. A single key needs no such check.
+   * Completes a *reservation*: a transaction that reads and locks keys for a client, which sends its writes later. It
+   * returns the response, and leaves the attempt pending, so that the keys stay locked.
+   *
+   * With several keys, the transaction's record is read first. If the attempt has not been aborted, it held all its
+   * keys at the same moment, so the values that it read are a consistent snapshot. A single key needs no such check.
    */
   *#keep(pending: TransactionRecord, answer: Uint8Array): Task<Ending> {
     const { name, steps } = this.plan;
@@ -345,8 +359,9 @@ export class TwoPhaseCommit<Argument> {
   }
 
   /**
-   * Stores the decision to commit, after waiting for any backup that is pausing this node. A commit between the
-   * snapshots of two members could refer to intents that the earlier snapshot lacks (I487).
+   * Stores the decision to commit in the transaction's record. If a cluster backup has paused this node, it first waits
+   * for that pause to end. A backup takes the members' snapshots at different moments, and a commit between two of them
+   * could refer to intents that the earlier snapshot lacks (I487).
    */
   *#commit(pending: TransactionRecord, decision: Decision): Task<Ending> {
     const allowed = yield* waitFor<Outcome<() => void>>("a backup", (done) => {
@@ -375,8 +390,8 @@ export class TwoPhaseCommit<Argument> {
     if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
     const { record, isChanged } = outcome.value;
     if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;
-    // The record has expired, which means that this node was stalled or cut off for minutes. It cannot know whether the
-    // transaction took effect.
+    // If the transaction's record is gone, or belongs to another request by now, it has expired. That means that this
+    // node was paused or unreachable for minutes, and it cannot know whether the transaction took effect.
     if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
     if (record.state === "committed" || record.state === "refused") {
       // If another node has already finished the attempt, the record lists no keys any more. But this node's claims may
@@ -391,16 +406,18 @@ export class TwoPhaseCommit<Argument> {
   // ── Endings ──
 
   /**
-   * Returns the response of a decided transaction, and resolves its intents in the background. The client need not wait
-   * for that, because a request that finds an intent looks the outcome up in the record.
+   * Returns the response of a transaction that has committed or was refused, and resolves its intents in the
+   * background. The client need not wait for that, because a request that finds an intent looks the outcome up in the
+   * transaction's record.
    */
   *#answer(record: TransactionRecord): Task<Ending> {
     const { records, environment } = this.intents;
     const { name, isStreamed = false } = this.plan;
     this.#turn?.end(record.state === "refused" ? "refused" : "done");
     if (isStreamed && record.state === "committed" && record.keys.length > 0) {
-      // With a change stream, the client does wait for the intents. A change enters the stream only when its intent is
-      // resolved, and a client that has its response may disable the stream at once (I477).
+      // If a bucket of the transaction has a change stream, respond only after the intents are resolved. A change
+      // enters the stream only then, and a client that has its response may disable the stream at once, which would
+      // leave the change out (I477).
       const { clock } = environment;
       yield* first(
         sleep(clock, Math.max(0, this.deadlineAtMs - clock.monotonicMs()), "the deadline"),

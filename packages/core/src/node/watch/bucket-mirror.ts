@@ -13,8 +13,11 @@ export class BucketMirror extends Mirror {
   }
 
   /**
-   * Returns the number above which the log has all notifications. The log starts at the member's newest notification.
-   * If a watcher needs older ones, and the member still has them, the log is emptied and fetched again from there.
+   * Called for a watcher that needs the member's change notifications above the sequence number `number`. Returns the
+   * number above which this mirror has all of them.
+   *
+   * A new mirror begins after the member's newest notification. If the watcher needs older ones, and the member still
+   * has them, the mirror's log is emptied and fetched again from there.
    */
   reach(_topic: number, number: number): number {
     const { log } = this;

@@ -20,21 +20,23 @@ export interface FeedOptions extends TopicMirrorOptions {
 export interface Sleeper {
   readonly topic: number;
   /**
-   * Moves the watcher's cursors past all notifications received so far, none of which concern it. It is called just
-   * before one arrives that does.
+   * Moves the waiting watcher's cursors past all change notifications that this node has received so far, none of which
+   * concern its keys. This is called when the watcher stops waiting, for example just before a notification for one of
+   * its keys is added.
    */
   skipAhead(): void;
   wake(): void;
 }
 
 /**
- * How long a new watcher waits for a member that seems alive but does not respond. Without that response, the watcher
- * may start with a gap in that member's notifications.
+ * A new watcher starts at each member's newest change notification, so this node first asks all members for theirs.
+ * This is how long it waits for a member that seems alive but does not respond. Without that response, the watcher may
+ * miss some of that member's notifications.
  */
 const FRESH_WAIT_MS = 1_000;
 /**
- * If a member has no memory for a subscription to individual topics, this node fetches its notifications for the whole
- * bucket for this long, before it tries again.
+ * A member may lack the memory for this node's subscription to individual keys and prefixes. This node then fetches
+ * that member's change notifications for the whole bucket, and tries to subscribe again after this time.
  */
 const REFUSED_MS = 5 * 60_000;
 
@@ -61,7 +63,10 @@ export class Feed implements MirrorListener {
     return this.#topics.keys();
   }
 
-  /** Records that a watcher is using this topic now, and subscribes to the topic at all members if it is new. */
+  /**
+   * Records that a watcher is using this topic (a watched key or prefix) now. If the topic is new, this node subscribes
+   * to its change notifications at all members.
+   */
   use(topic: number, nowMs: number): void {
     const isNew = !this.#topics.has(topic);
     this.#topics.set(topic, nowMs);
@@ -73,8 +78,8 @@ export class Feed implements MirrorListener {
    * subscriptions at the members must be renewed.
    */
   look(nowMs: number, idleMs: number): void {
-    // If there are too many topics, drop all that are not in use right now, so that many short watches cannot pile them
-    // up.
+    // If there are too many topics (watched keys and prefixes), unsubscribe from all that no watcher is using right
+    // now, instead of keeping them for `idleMs`. Otherwise many short watches could pile them up.
     const usedSinceMs = this.#topics.size > limits.watchersMax ? nowMs : nowMs - idleMs;
     const mirrors = this.#topicMirrors;
     for (const [topic, usedAtMs] of this.#topics) {
@@ -110,8 +115,9 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Makes all mirrors promptly fetch every notification that their members have at `moment`, a value of this node's
-   * event counter (`Moments`).
+   * Makes this node promptly fetch, from every member, all change notifications that the member has at `moment`,
+   * instead of waiting to be told of them. `moment` is a point in time as counted by `Moments`, which numbers the
+   * events on this node.
    */
   hurry(moment: number): void {
     for (const mirror of this.mirrors.values()) mirror.hurry(moment);
@@ -127,7 +133,10 @@ export class Feed implements MirrorListener {
     return mirror instanceof TopicMirror;
   }
 
-  /** Calls `done` when the mirrors have every notification that the live members have now, or after `FRESH_WAIT_MS`. */
+  /**
+   * Calls `done` when this node has fetched every change notification for its watchers that the live members have now.
+   * It waits at most `FRESH_WAIT_MS` for that.
+   */
   whenFresh(done: () => void): void {
     const { environment, moments } = this.options;
     this.followMembers();
@@ -147,7 +156,9 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Removes a watcher from those that wait for notifications, and advances its cursors. Returns whether it was waiting.
+   * Takes a watcher out of the set of those that wait for change notifications, and moves its cursors past the
+   * notifications that have arrived meanwhile, none of which were for its keys. Returns whether the watcher was
+   * waiting.
    */
   release(sleeper: Sleeper): boolean {
     const group = this.#sleepers.get(sleeper.topic);
@@ -204,8 +215,9 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Wakes a group of waiting watchers. They are released now, before the mirror changes, but run from a timer, after it
-   * has changed.
+   * Wakes a group of watchers that wait for change notifications. It is called just before a mirror gains or loses
+   * notifications that concern them. Their cursors are moved now, past the irrelevant notifications only. They then
+   * look for changes from a timer, after the mirror has been updated.
    */
   #wake(group: ReadonlySet<Sleeper> | undefined): void {
     if (group === undefined) return;

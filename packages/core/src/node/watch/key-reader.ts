@@ -73,8 +73,9 @@ export class KeyReader {
     const awaited = this.#missingOwners(key);
     if (awaited === undefined)
       return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
-    // A majority of this key's owners is unavailable. Respond at once, because the watcher's other keys may be
-    // readable, and must not wait for this one.
+    // Too few of this key's owners are up for a majority. Do not wait for them, because the watcher's other keys may be
+    // readable, and must not be held up by this one. A register cannot be read at all then. Any other key is read from
+    // a single replica.
     if (isRegister(id)) return done(ok({ got: undefined, awaited }));
     this.#state(key, named, true, (outcome) => done(ok({ got: outcome.ok ? outcome.value.got : undefined, awaited })));
   }
@@ -105,8 +106,8 @@ export class KeyReader {
         peers.gather(others, peek, environment.clock.monotonicMs() + PEEK_MS, own, (replies) => {
           const bodies = [...replies.values()].flatMap((reply) => (reply.kind === "fetched" && reply.body) || []);
           const state = this.#merged(key, read, bodies);
-          // If a member reported an expiry, treat the value as expired. That member's clock may be slightly ahead of
-          // this node's, and it will not report the key again.
+          // If a member has reported that the key's value has expired, treat it as expired, even if it has not yet by
+          // this node's clock. That member's clock may be slightly ahead, and it will not report the key again.
           const expiredAtMs = Math.max(0, ...named.map(({ notice }) => notice.expiredAtMs ?? 0));
           done(ok({ got: coordinator.show(key, state, outcome.value, expiredAtMs), digest: state?.digest }));
         });
@@ -127,9 +128,9 @@ export class KeyReader {
   }
 
   /**
-   * Reads a register for watchers. If a member has reported a newer version than the read finds, that member has voted
-   * for a state that is not chosen yet. A consensus round then decides whether it ever will be, and the key is read
-   * again.
+   * Reads a register that members have reported as changed (`named`), for its watchers. A member reports a state when
+   * it votes for it, so it may have reported a newer version than the read finds, which is not committed yet. A
+   * consensus round then settles whether that version takes effect, and the key is read again.
    */
   #register(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
     const { environment, coordinator, registers } = this.options;

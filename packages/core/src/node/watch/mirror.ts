@@ -43,13 +43,21 @@ export interface MirrorOptions {
 
 export interface MirrorListener {
   readonly bucket: string;
-  /** The topics (keys and prefixes) that the bucket's watchers on this node are watching. */
+  /**
+   * The keys and prefixes that this node's watchers of the bucket are watching, each encoded as a number (a *topic*).
+   */
   topics(): Iterable<number>;
   /** Called just before these change notifications are added to the mirror's log. */
   beforeEntries(entries: readonly Heard[]): void;
-  /** Called just before the mirror records from which number on it has all of this topic's notifications. */
+  /**
+   * Called when a member has confirmed this node's subscription to a topic (a watched key or prefix), just before the
+   * mirror records how far back it has that topic's notifications.
+   */
   beforeReach(topic: number): void;
-  /** Called just before the mirror's log is emptied. */
+  /**
+   * Called just before a mirror discards all its copies of a member's change notifications, in order to fetch them
+   * anew.
+   */
   beforeRestart(): void;
   /** Called after each of the mirror's requests has ended, whether or not the member responded. */
   afterReply(mirror: Mirror): void;
@@ -58,15 +66,16 @@ export interface MirrorListener {
 export interface Exchange {
   readonly question: Question;
   /**
-   * Processes the member's response, and says when to send the next request: at once (`ask`), after a pause (`retry`),
-   * or only when something calls for it (`rest`).
+   * Processes the member's response to a request for change notifications. The result says when to send the next such
+   * request: at once (`ask`), after a pause (`retry`), or only when there is a reason (`rest`), such as a message from
+   * the member that a watched key has changed.
    */
   take(reply: Message | NoReply): "ask" | "retry" | "rest";
 }
 
 /**
- * How long a member may hold a request open while it waits for a change. It is short, because a response proves only
- * that the mirror is complete up to the moment at which the request was sent.
+ * How long a member may delay its response to a request for change notifications (a long poll) while nothing changes.
+ * It is short, because a response proves only that the mirror has all notifications from before the request was sent.
  */
 const WAIT_MS = 2_000;
 const RETRY_MS = 250;
@@ -84,7 +93,10 @@ export abstract class Mirror {
    * event counter (`Moments`).
    */
   completeAt = 0;
-  /** Whether the member has refused the subscription, because it has no memory for the topics. */
+  /**
+   * Whether the member has refused this node's subscription to individual keys and prefixes, because it has no memory
+   * for them. This node must then fetch its notifications for the whole bucket.
+   */
   isRefused = false;
   #wantedAt = 0;
   #isWaiting = false;
@@ -103,8 +115,9 @@ export abstract class Mirror {
   }
 
   /**
-   * Whether the mirror has, and keeps receiving, all of the topic's notifications above `number`, so that a watcher
-   * whose cursor is there misses none.
+   * Whether this mirror has all of the member's change notifications for the topic (a watched key or prefix) above the
+   * sequence number `number`, and keeps receiving new ones. If so, a watcher that has processed everything up to
+   * `number` misses none.
    */
   abstract follows(topic: number, number: number): boolean;
 
@@ -137,7 +150,10 @@ export abstract class Mirror {
     this.log.restart(0);
   }
 
-  /** Abandons the request that is in flight, if any, and schedules the next one. With Infinity, none is scheduled. */
+  /**
+   * Schedules the next request for the member's change notifications after `delayMs`, and abandons the one that is in
+   * flight, if any. With Infinity, no request is scheduled.
+   */
   protected askAfter(delayMs: number): void {
     this.#cancel();
     this.#isWaiting = delayMs > 0;

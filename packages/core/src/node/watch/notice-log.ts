@@ -12,7 +12,10 @@ export interface NamedNotice {
 
 /** The estimated memory of one log entry, not counting its key's ID. */
 const ENTRY_BYTES = 320;
-/** The fraction of its entries that the largest log drops when the logs' memory budget is used up. */
+/**
+ * When the logs of change notifications have used up the memory budget that they share, the largest log drops this
+ * fraction of its entries, the oldest first.
+ */
 const DROPPED_SHARE = 1 / 8;
 
 /**
@@ -46,10 +49,16 @@ export function nameOf(id: Uint8Array): string {
  * entry, and does not push out the others.
  */
 export class NoticeLog<T extends NamedNotice = NamedNotice> {
-  /** All entries in ascending order, including superseded ones that have not been compacted away yet. */
+  /**
+   * The change notifications, in the order of their sequence numbers. Only the newest for each key counts, but older
+   * ones stay in this array until `#compact` removes them.
+   */
   #entries: T[] = [];
   readonly #newest = new Map<string, T>();
-  /** The log is complete for the sequence numbers above `floor`, up to and including `head`. */
+  /**
+   * The log covers the sequence numbers above `floor`, up to and including `head`: for every key that changed in that
+   * range, it has the newest notification.
+   */
   floor = 0;
   head = 0;
   bytes = 0;
@@ -105,8 +114,9 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
   }
 
   /**
-   * Visits the current entries above `number` in ascending order, until `visit` returns false. Returns the sequence
-   * number up to which all entries were accepted.
+   * Visits the change notifications with sequence numbers above `number` in ascending order, until `visit` returns
+   * false. A notification is skipped if its key has a newer one. Returns the sequence number up to which `visit` has
+   * accepted all of them.
    */
   visitAfter(number: number, visit: (entry: T) => boolean): number {
     const entries = this.#entries;
@@ -168,7 +178,10 @@ export class LogMemory {
   readonly #logs = new Set<NoticeLog>();
   bytes = 0;
 
-  /** `bytesMax` is a function because the limit can change, if the logs share their memory with something else. */
+  /**
+   * `bytesMax` returns how much memory the logs may use together. It is a function because the limit can change: a
+   * node's mirrors get less while other nodes' subscriptions use part of their budget.
+   */
   constructor(readonly bytesMax: () => number) {}
 
   add(log: NoticeLog, bytes: number): void {

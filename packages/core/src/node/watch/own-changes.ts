@@ -33,8 +33,9 @@ export interface OwnChangesOptions {
   /** Identifies this node's current run, by the number of times it has started. */
   readonly boot: number;
   /**
-   * Creates the object that reports expiring values in a bucket. `onExpired` is called for those of eventually
-   * consistent keys.
+   * Creates the object that notices when values in a watched bucket expire on this member. It calls `onExpired` for the
+   * values of eventually consistent keys. A register's expired value is deleted instead, which watchers see like any
+   * other write.
    */
   readonly expiriesOf: (bucket: string, onExpired: (id: Uint8Array, atMs: number) => void) => Expiries;
 }
@@ -64,13 +65,15 @@ export class OwnChanges {
   readonly #watched = new Map<string, Watched>();
   readonly memory: LogMemory;
   /**
-   * The memory budget of other nodes' subscriptions at this member. What they use is deducted from the budget for this
-   * node's own mirrors, which subscriptions keep small.
+   * The memory budget for the subscriptions that nodes with watchers have at this member. What those use is taken from
+   * the budget for this node's own mirrors, its copies of other members' notifications. The mirrors can spare it,
+   * because with subscriptions they hold only the notifications for watched keys.
    */
   readonly room: SubscriptionsOptions["room"];
   /**
-   * The last sequence number given to a notification. All buckets share one sequence, so a log that is started anew
-   * begins above every cursor into the old log.
+   * The sequence number of this member's last change notification. All buckets share one sequence. So if a bucket's log
+   * of notifications is discarded and later begun anew, it begins above every number that a watcher has from the old
+   * log, and that watcher notices the gap.
    */
   #number = 0;
   #isLooking = false;
@@ -96,16 +99,18 @@ export class OwnChanges {
   }
 
   /**
-   * Called when the replica is about to store a key's new state. Returns the callback that the replica must call after
-   * the fsync, which notifies watchers and then calls `done`. If there is nothing to notify, that is `done` itself.
-   * `before`, the old state, is needed only for registers.
+   * Called when this replica is about to store a key's new state (`body`). Returns the callback that the replica must
+   * call after the fsync, which creates a change notification for watchers and then calls `done`. If no notification is
+   * needed, as when nobody watches the bucket, the result is `done` itself. `before`, the old state, is needed only for
+   * registers.
    */
   noting({ id }: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored): Stored {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
-    // A register's version is unchanged, so normally there is nothing to do. The exception is a write that removes an
-    // intent: a value that expired under the intent could not be deleted then, so its expiry must be checked again.
+    // `about` is undefined if the write leaves a register's version unchanged, and then there is normally nothing to
+    // do. The exception is a write that removes a transaction's intent. A value that expired while the intent was there
+    // could not be deleted then, so its expiry must be checked again.
     if (about === undefined && (before === undefined || !hasIntent(before) || hasIntent(body))) return done;
     const ownId = id.slice();
     const notice = about && { ...about, id: ownId, bytes: body.length };
@@ -130,8 +135,9 @@ export class OwnChanges {
     const watched = this.#watched.get(question.bucket) ?? (isEnd ? undefined : this.#begin(question.bucket));
     if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
     watched.askedAtMs = environment.clock.monotonicMs();
-    // Writes that were not yet fsynced when the log began get no notification. So flush before responding to a first
-    // request, which ensures that no watcher starts before those writes are durable.
+    // Writes that were awaiting their fsync when this member began to record the bucket's changes get no notification.
+    // So wait for an fsync before responding to a node's first request. That ensures that no watcher starts before
+    // those writes are durable, and then misses them.
     if (question.kind === "subscribe") {
       const subscribe = (): void => watched.subscriptions.handle(question, node, answer);
       return question.step === "begin" ? storage.apply({}, subscribe) : subscribe();
@@ -162,8 +168,9 @@ export class OwnChanges {
   }
 
   /**
-   * The register's new version for a change notification, or undefined if the version is unchanged. A round that only
-   * writes a state again, or adds a transaction's intent, changes nothing that a watcher sees.
+   * Compares a register's old state (`before`) with its new one (`body`), and returns the new version for a change
+   * notification. Returns undefined if the version is unchanged. That is the case when consensus only writes the same
+   * value again, or adds a transaction's intent, neither of which a watcher sees.
    */
   #newVersion(before: Uint8Array | undefined, body: Uint8Array): Pick<Notice, "version" | "isDeleted"> | undefined {
     const { text } = this.#options.environment.primitives;

@@ -9,15 +9,16 @@ import type { Feed, Sleeper } from "./feed.js";
 import { Watcher, type WatchStep, type WatcherOptions } from "./watcher.js";
 
 export interface Page {
-  /** The watcher, whose cursors now point just after this page. */
+  /** The watcher that gets this page of changes. Its position has already been advanced past them. */
   readonly watcher: Watcher;
   readonly isReset: boolean;
   readonly changes: readonly KeyChange[];
 }
 
 /**
- * The pause before a watcher is reset, which makes its client list the keys again. Members learn of a bucket's
- * deletion, or restart, at about the same time, so after this pause one reset covers all of them.
+ * A watcher that may have missed changes is *reset*, which makes its client list the keys again. This is the pause
+ * before that. The cause, such as a bucket's deletion or a restart, often affects all members at about the same time,
+ * and with the pause one reset covers all of them.
  */
 const RESET_PAUSE_MS = 100;
 
@@ -37,7 +38,10 @@ export class Poll implements Sleeper {
     this.#done = done;
   }
 
-  /** Responds with an empty page and a new watcher, which will get all changes from now on. */
+  /**
+   * Starts a watch from the present: responds with a page without changes, and with a new watcher that gets all changes
+   * from now on. `isReset` says that it replaces a watcher that may have missed changes.
+   */
   begin(isReset: boolean): void {
     this.feed.whenFresh(() => {
       const watcher = Watcher.atEnd(this.options, this.feed, this.scope);

@@ -16,17 +16,22 @@ export interface Cursor {
 
 /** How far a watcher has read each member's change notifications. Members are identified by their instance IDs. */
 export interface Position {
-  /** A random number that distinguishes watchers whose positions are otherwise equal. */
+  /**
+   * A random number that identifies the watcher. The serving node finds a watcher by its encoded position, so two
+   * watchers that have read equally far must still have different positions.
+   */
   readonly watcher: number;
   /** The watcher's cursor for each member. A member that has not responded since the watch began has none. */
   readonly cursors: Map<number, Cursor>;
   /**
-   * The members some of whose notifications the watcher has missed since it was last fully caught up with all members.
+   * The members whose change notifications the watcher has read with a gap, for example because the member restarted.
+   * The set is cleared when the watcher has caught up with all members, because the others have then reported the same
+   * writes.
    */
   readonly broken: Set<number>;
   /**
-   * Members that were down when a changed key could not be read without them. When one of them is back, the watcher is
-   * reset, and its client must list the keys again.
+   * The owners that were down when a changed key could not be read from a majority, so that the watcher may have missed
+   * its latest value. When one of them is back, the watcher is reset: its client must list the keys again.
    */
   readonly awaited: Set<number>;
 }

@@ -15,11 +15,15 @@ import type { KeyRead, KeyReader } from "./key-reader.js";
 import type { Heard, Moments } from "./mirror.js";
 
 export interface SharedRead extends Omit<KeyRead, "got"> {
-  /** The change to send to watchers. If the key's previous read had the same result, this is the same object. */
+  /**
+   * The key's state as it is sent to watchers, or undefined if the key could not be read. If the previous read of the
+   * key had the same result, this is the same object as in that read.
+   */
   readonly change: KeyChange | undefined;
   /**
-   * The watchers that have already been sent this change. Each is identified by the value of the event counter
-   * (`Moments`) at which it came to this node.
+   * The watchers that have already been sent this state of the key, so that they do not get it again when another owner
+   * reports the same change. Each watcher is identified by the unique number that it drew from `Moments` when this node
+   * began to serve it.
    */
   readonly sentTo: Set<number>;
   /** When the read began, as a value of this node's event counter (`Moments`). */
@@ -69,9 +73,10 @@ export class SharedReads {
   }
 
   /**
-   * Responds with a read of one key that reflects all the given change notifications, from the cache if possible.
-   * `since` is the moment at which the watcher came to this node. A read that began earlier is not used, because it may
-   * be older than what the watcher has seen on another node.
+   * Reads a changed key for a watcher, or takes a cached read, such that the result reflects all the change
+   * notifications in `notices`. `since` is the moment (see `Moments`) at which this node began to serve the watcher. A
+   * read that began earlier is not used, because it may be older than what the watcher has already got from another
+   * node.
    */
   read(feed: Feed, notices: readonly Heard[], since: number, done: Reply<SharedRead>): void {
     const { name } = notices[0] as Heard;
@@ -177,8 +182,9 @@ export function bytesOf({ change }: SharedRead): number {
 }
 
 /**
- * Whether a read is recent enough for a watcher's request. It must have begun after the watcher came to this node. And
- * for each notification, it must have begun after that arrived, or have found the state that it reports.
+ * Whether an earlier read of a key is recent enough to be given to a watcher. The read must have begun after this node
+ * began to serve that watcher (`since`). And for each of the watcher's change notifications for the key, the read must
+ * either have begun after the notification arrived, or have found the very state that the notification reports.
  */
 function fulfils(read: SharedRead, { notices, since }: Wish): boolean {
   return read.beganAt > since && notices.every((heard) => read.beganAt > heard.heardAt || shows(read, heard));

@@ -18,8 +18,9 @@ export const LEASE_MS = 10 * 60_000;
  */
 const REMIND_MS = 1_000;
 /**
- * A subscriber that gets notifications at least this often is told to keep a long poll open. That saves the
- * `changes-due` message and a round trip for each change.
+ * Normally a subscribing node is sent `changes-due` when a watched key changes, and then fetches the notifications. If
+ * it gets notifications at least this often, it is told to keep a long poll open instead. That saves the message and a
+ * round trip for each change.
  */
 const BUSY_MS = 2_000;
 /** The estimated memory of one topic, and of each subscription to that topic. */
@@ -41,8 +42,8 @@ export interface SubscriptionsOptions {
   /** Identifies this member's current run, by the number of times it has started. */
   readonly boot: number;
   /**
-   * The memory budget for subscriptions, which all buckets share. `clear` makes every bucket forget the topics that
-   * have no subscriber.
+   * The memory budget for subscriptions at this member, which all buckets share. `clear` frees memory: in every bucket,
+   * it forgets the watched keys and prefixes (*topics*) to which no node subscribes any more.
    */
   readonly room: { bytes: number; readonly bytesMax: number; clear(): void };
   readonly tellDue: (node: string) => void;
@@ -54,13 +55,14 @@ export interface SubscriptionsOptions {
  */
 interface Topic {
   /**
-   * The log has all of this topic's notifications above this sequence number.
+   * This member's log has all change notifications for this topic (a watched key or prefix) above this sequence number.
    *
-   * This is tracked for each topic because the cursors of a quiet topic do not advance. Writes to other keys soon push
-   * the log's own lower bound past those cursors, although their watchers have missed nothing (I1373).
+   * This is tracked for each topic because the cursors of watchers do not advance while their keys do not change.
+   * Writes to other keys soon make the log drop everything up to and beyond those cursors. Judged by the log as a
+   * whole, these watchers would seem to have missed notifications, although they have not (I1373).
    */
   floor: number;
-  /** The topic has no notification above this sequence number. */
+  /** No key of this topic (a watched key or prefix) has a change notification above this sequence number. */
   newest: number;
   subscribers: number;
   leftAtMs: number;
@@ -69,26 +71,30 @@ interface Topic {
 class Subscriber {
   readonly topics = new Set<number>();
   /**
-   * `ownBoot` and `turn` identify the subscriber's latest request: the run of the subscribing node, and a counter
-   * within that run. Older requests are rejected.
+   * `ownBoot` and `turn` identify the latest request of the subscribing node: how often that node had started, and a
+   * counter that grows with each request until it restarts. A delayed request with lower numbers is rejected.
    */
   ownBoot = 0;
   turn = 0;
   askedAtMs = 0;
   /**
-   * Whether the subscription has ended. The object is kept for a while afterwards, so that delayed requests are
-   * recognized.
+   * Whether the node's subscription has ended. This object is kept for a while afterwards, so that a delayed older
+   * request of that node is rejected, and cannot begin the subscription again.
    */
   isEnded = true;
   /**
-   * The subscriber has been sent all its notifications up to the sequence number `toldUpTo`. `firstDue` is the lowest
-   * number at which it may have an unsent one, or Infinity if it has none.
+   * The subscribing node has been sent all change notifications for its watched keys up to the sequence number
+   * `toldUpTo`. `firstDue` is the lowest number at which there may be one that it has not been sent, or Infinity if
+   * there is none.
    */
   toldUpTo = 0;
   firstDue = Infinity;
   toldAtMs = -Infinity;
   isResting = false;
-  /** Sends the response to the subscriber's open long poll. Undefined if it has none. */
+  /**
+   * Set while the subscribing node has a long poll open at this member, which waits for a change. Calling it sends the
+   * response to that request.
+   */
   waiting: ((reply?: Unsubscribed) => void) | undefined;
   cancelCall = (): void => {};
 
@@ -141,8 +147,8 @@ export class Subscriptions {
   }
 
   /**
-   * Schedules a message to each subscriber whose topics include the changed key. It must be called before the
-   * notification is appended to the log.
+   * Called with each new change notification. Schedules a message to each subscribing node that watches the changed
+   * key. It must be called before the notification is appended to this member's log.
    */
   noted({ id, number }: Notice): void {
     for (const topic of this.#topics.covering(id)) {
@@ -153,16 +159,17 @@ export class Subscriptions {
   }
 
   /**
-   * Called when the log has dropped a notification to save memory. The topics that include its key are complete only
-   * above its number from now on.
+   * Called when this member's log has dropped a change notification to save memory. For each topic (watched key or
+   * prefix) that includes the changed key, it records that the log now has all notifications only above the dropped
+   * one's sequence number.
    */
   dropped({ id, number }: Notice): void {
     for (const topic of this.#topics.covering(id)) (this.#topics.get(topic) as Topic).floor = number;
   }
 
   /**
-   * Called when the log was emptied, for example because the bucket was deleted. Each subscriber is notified, and must
-   * begin its subscription again.
+   * Called when this member's log of the bucket's change notifications was emptied, for example because the bucket was
+   * deleted. Each subscribing node is notified, and must begin its subscription again.
    */
   restarted(): void {
     const { floor } = this.log;
@@ -185,7 +192,10 @@ export class Subscriptions {
     this.forgetTopics(nowMs - limits.watchKeptMs);
   }
 
-  /** Forgets the topics that have no subscribers, if their last subscriber left before `leftBeforeMs`. */
+  /**
+   * Frees the memory of the topics (watched keys and prefixes) to which no node subscribes any more, if the last
+   * subscriber left before `leftBeforeMs`.
+   */
   forgetTopics(leftBeforeMs = Infinity): void {
     for (const [topic, { subscribers, leftAtMs }] of this.#topics.entries()) {
       if (subscribers > 0 || leftAtMs >= leftBeforeMs) continue;
@@ -199,11 +209,15 @@ export class Subscriptions {
     this.forgetTopics();
   }
 
-  /** The sequence number above which the log must be searched for the subscriber's new notifications. */
+  /**
+   * The sequence number above which this member's log must be searched for the change notifications that the
+   * subscribing node has not received yet.
+   */
   #startOf({ toldUpTo, firstDue }: Subscriber, { step, after }: Subscribe): number {
     const { head } = this.log;
     if (step === "begin") return head;
-    // If the subscriber is behind what it was sent, the last response was lost, and its notifications are sent again.
+    // `after` is the sequence number up to which the subscribing node has received its notifications. If that is less
+    // than what it was sent (`toldUpTo`), the last response was lost, and those notifications are sent again.
     return after < toldUpTo ? after : Math.min(firstDue - 1, head);
   }
 
@@ -233,9 +247,10 @@ export class Subscriptions {
   }
 
   /**
-   * Fills `page` with the older notifications, up to the number `start`, that the subscriber wants for newly added
-   * topics, newest first. For each topic, it returns the number above which the subscriber then has all of them. The
-   * subscriber asks again for those that did not fit.
+   * A node that subscribes to further topics (watched keys and prefixes) may also want their past notifications, for a
+   * watcher that is behind. This fills `page` with those, newest first, up to the sequence number `start`. For each
+   * topic, it returns the number above which the node then has all of them. The node asks again for those that did not
+   * fit.
    */
   #reachBack(wishes: readonly TopicWish[], start: number, page: NoticePage): TopicReach[] {
     const spans = new Map<number, { readonly after: number; readonly upTo: number }>();
@@ -272,8 +287,9 @@ export class Subscriptions {
   }
 
   /**
-   * Tells the subscriber of new notifications after a delay: by responding to its open long poll, or, if it is idle, by
-   * sending it `changes-due`. A subscriber in neither state is about to send a request anyway.
+   * Tells a subscribing node after `delayMs` that there are new change notifications for it. If the node has a long
+   * poll open, that gets its response. If the node is idle, it is sent `changes-due`, repeatedly, until it fetches
+   * them. A node in neither state is about to send a request anyway.
    */
   #callAfter(subscriber: Subscriber, delayMs: number): void {
     subscriber.cancelCall = this.options.environment.clock.after(delayMs, () => {

@@ -20,8 +20,8 @@ export interface TopicMirrorOptions extends MirrorOptions {
 }
 
 /**
- * A placeholder for the member's newest sequence number. A topic that is wanted from `NOW` needs no older
- * notifications.
+ * A placeholder for the sequence number of the member's newest change notification, which this node may not know.
+ * Subscribing to a key or prefix from `NOW` means that only its future changes are wanted.
  */
 const NOW = Number.MAX_SAFE_INTEGER;
 
@@ -32,24 +32,31 @@ export function endOf({ boot, moments }: TopicMirrorOptions, bucket: string): Su
 
 export class TopicMirror extends Mirror {
   declare readonly options: TopicMirrorOptions;
-  /** For each topic, the sequence number above which the log has all of its notifications. */
+  /**
+   * For each subscribed topic (a watched key or prefix), the sequence number above which this mirror has all of the
+   * member's change notifications for it.
+   */
   #from = new TopicMap<number>();
-  /** The topics for which no notifications older than `#from` can be fetched any more. */
+  /**
+   * The topics (watched keys and prefixes) for which this mirror cannot get any older change notifications than it
+   * already has, because the member or the mirror has dropped them.
+   */
   readonly #exhausted = new Set<number>();
   /**
-   * The topics to subscribe to that the member has not confirmed yet, each with the sequence number above which its
-   * notifications are wanted.
+   * The topics (watched keys and prefixes) that this node wants from the member, but for which the member has not yet
+   * sent or confirmed everything. Each has the sequence number above which its change notifications are wanted.
    */
   readonly #wanted = new Map<number, number>();
   /**
-   * The topics to unsubscribe from that the member has not confirmed yet, each with the moment (see `Moments`) at which
-   * it was given up.
+   * The topics (watched keys and prefixes) that this node no longer needs, until the member has confirmed that they are
+   * unsubscribed. Each has the moment (see `Moments`) at which it was given up, which shows whether a given request
+   * already included it.
    */
   readonly #removed = new Map<number, number>();
   #isSubscribed = false;
   /**
-   * How often the member had started, according to gossip, at the time of the last request. A different number means
-   * that it has restarted since.
+   * How often the mirrored member had started, according to gossip, when this node last asked it for change
+   * notifications. A different number means that it has restarted since, and so has forgotten the subscription.
    */
   #gossipedBoot: number | undefined;
   /**
@@ -68,8 +75,9 @@ export class TopicMirror extends Mirror {
   }
 
   /**
-   * Unsubscribes from a topic. No message is sent for that: the member is told with the next request, which happens at
-   * the latest when the topic is written to.
+   * Unsubscribes from a topic (a watched key or prefix) at the member. Normally no message is sent just for that. The
+   * member is told with the next request for notifications, which is made at the latest when one of the topic's keys
+   * changes.
    */
   remove(topic: number): void {
     this.#wanted.delete(topic);
@@ -137,8 +145,9 @@ export class TopicMirror extends Mirror {
       }
       if (reply.kind !== "subscribed" || reply.reached.length !== added.length) return "retry";
       this.#take(question, reply);
-      // The mirror is not complete yet. An older notification for a newly added topic may have been superseded by a
-      // newer one for the same key, which is in a response still to come.
+      // If topics were just added and more notifications follow, the mirror does not count as complete for any moment.
+      // The member keeps only the newest notification for each key. So an old change to a key of a new topic may be
+      // represented only by a newer notification, in a response that is still to come.
       if (reply.next === "more" && added.length > 0) this.completeAt = 0;
       if (reply.next !== "more" && hasAllTopics) this.completeAt = askedAt;
       return reply.next === "rest" && this.#wanted.size === 0 ? "rest" : "ask";
@@ -170,8 +179,9 @@ export class TopicMirror extends Mirror {
     for (const [topic, removedAt] of this.#removed) if (removedAt < turn) this.#removed.delete(topic);
     for (const [at, { from, isFloor }] of reached.entries()) {
       const { topic } = added[at] as TopicWish;
-      // The next request unsubscribes from this topic, so do not record it as subscribed. If it is watched again
-      // meanwhile, that request must add it again.
+      // The member has confirmed a subscription to this topic, but this node has given the topic up since, and its next
+      // request unsubscribes from it. So do not record it as subscribed. If a watcher needs the topic again meanwhile,
+      // that request must then add it again.
       if (this.#removed.has(topic)) continue;
       listener.beforeReach(topic);
       if (!this.#exhausted.has(topic)) this.#from.set(topic, Math.min(from, this.#from.get(topic) ?? NOW));
@@ -192,8 +202,8 @@ export class TopicMirror extends Mirror {
   }
 
   /**
-   * Makes the next request begin a new subscription, for all watched topics. Until the member responds, the log remains
-   * valid up to its newest entry.
+   * Makes the next request to the member begin a new subscription, for all keys and prefixes that are being watched.
+   * Until the member responds, watchers may still use the notifications that this mirror already has.
    */
   #subscribeAnew(): void {
     this.#isSubscribed = false;

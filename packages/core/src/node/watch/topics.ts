@@ -27,12 +27,15 @@ export function topicOf(primitives: Primitives, { bucket, key, prefix }: WatchSc
 }
 
 /**
- * A map keyed by topics (watched prefixes). It finds all topics that cover a given key in a time that does not depend
- * on the number of topics.
+ * A map keyed by *topics*, the numbers that stand for watched keys and key prefixes. It finds all its topics that
+ * include a given key, in a time that does not depend on how many topics it has.
  */
 export class TopicMap<T> {
   readonly #values = new Map<number, T>();
-  /** For each prefix length, how many topics in the map have it. */
+  /**
+   * Each topic stands for a key prefix. For each length of such a prefix, this counts the topics in the map that have
+   * that length, so that a lookup tries only the lengths that occur.
+   */
   readonly #lengths = new Map<number, number>();
 
   get size(): number {
@@ -56,7 +59,7 @@ export class TopicMap<T> {
     return this.#values;
   }
 
-  /** The topics in this map that cover the key with this ID. */
+  /** The topics (watched keys and prefixes) in this map that include the key with this ID. */
   covering(id: Uint8Array): number[] {
     const topics: number[] = [];
     const start = keyStartOf(id, slashOf(id));

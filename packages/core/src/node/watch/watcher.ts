@@ -34,14 +34,20 @@ export interface WatcherOptions {
 export type WatchStep = "reset" | "level" | readonly KeyChange[];
 
 const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
-/** The most notifications from each member that one step of a watcher examines. */
+/**
+ * The most change notifications from each member that a watcher examines at one time, in search of those for its own
+ * keys. It continues with the rest later, so that it does not hold up other requests.
+ */
 const LOOKS_MAX = 8_192;
 
 export class Watcher {
   readonly topic: number;
   /** When the watcher came to this node, as a value of the node's event counter (`Moments`). */
   readonly #since: number;
-  /** A moment (see `Moments`) at or after the last time that one of the watcher's cursors skipped notifications. */
+  /**
+   * A cursor of this watcher may have to skip change notifications that are no longer available, for example after
+   * their member has restarted. This is a moment (see `Moments`) at or after the last time that happened.
+   */
   #brokenAt: number;
 
   constructor(
@@ -67,8 +73,8 @@ export class Watcher {
   }
 
   /**
-   * Moves the cursors past all notifications received so far. It may be called only when none of the skipped ones
-   * concern this watcher's keys.
+   * Moves the watcher's cursors past all change notifications that this node has received so far. It may be called only
+   * when none of the skipped notifications concern this watcher's keys.
    */
   skipAhead(): void {
     for (const mirror of this.feed.mirrors.values()) {
@@ -79,14 +85,16 @@ export class Watcher {
   }
 
   /**
-   * Finds the watcher's next notifications, reads their keys, and advances its cursors. After a failure this object
-   * must be discarded, and a new one created from the last position that the client was given.
+   * Finds the next change notifications for the watcher's keys, reads those keys, and advances the watcher's cursors
+   * past the notifications. After a failure this object must be discarded, and a new one created from the last position
+   * that the client was given.
    */
   step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost()) return done(ok("reset"));
     const found: Heard[] = [];
-    // Process notifications in the order in which they arrived, but never before an earlier-numbered one from the same
-    // member. Those may arrive later, and the member's cursor could not advance without them.
+    // Process the change notifications in the order in which they reached this node, but never one before a
+    // notification with a lower sequence number from the same member. That lower one may have been fetched later, and
+    // the watcher's cursor for the member could not advance without it.
     const ranks = new Map<Heard, number>();
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
     let isAtEnd = true;
@@ -113,7 +121,9 @@ export class Watcher {
     const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
     found.sort((a, b) => (ranks.get(a) as number) - (ranks.get(b) as number));
     this.#read(found, (outcome) => {
-      // If the oldest key stays unreadable, it would block all others forever. Only a reset may skip it.
+      // If the key of the oldest notification has been unreadable for a long time, it would block the changes to all
+      // other keys forever. Skipping it silently would lose a change. So reset the watcher, which makes its client list
+      // the keys again.
       if (!outcome.ok) return done(this.options.reads.isUnreadable((found[0] as Heard).name) ? ok("reset") : outcome);
       const { changes, left } = outcome.value;
       for (const { mirror, notice } of left) {
@@ -127,8 +137,8 @@ export class Watcher {
   }
 
   /**
-   * Reads the keys of the first notifications in `found`, as many as fit into a page. `left` are the notifications that
-   * remain for a later page.
+   * Reads the keys that the change notifications in `found` name, in that order, as many as fit into one page for the
+   * client. `done` gets the keys' `changes`, and in `left` the notifications that remain for a later page.
    */
   #read(found: Heard[], done: Reply<{ readonly changes: KeyChange[]; readonly left: Heard[] }>): void {
     const byKey = new Map<string, Heard[]>();
@@ -149,7 +159,8 @@ export class Watcher {
     const ended = (): void => {
       if (--open > 0) return;
       const changes: KeyChange[] = [];
-      // Check the page's size again, because a value may have grown since its notification.
+      // The keys were chosen by the sizes in their notifications. Add up the real sizes too, because a value may have
+      // grown since then, and the page must stay within its limit.
       let sentBytes = 0;
       for (const [at, outcome] of outcomes.entries()) {
         if (!outcome.ok && at === 0) return done(outcome);
@@ -168,8 +179,8 @@ export class Watcher {
   }
 
   /**
-   * Adds the result of a read to the page's `changes`, unless this watcher has already been sent it. Returns whether it
-   * was added.
+   * Adds a changed key, as it has just been read, to the `changes` for the client's next page, unless this watcher has
+   * already been sent that state of the key. Returns whether it was added.
    */
   #take({ change, sentTo, awaited }: SharedRead, changes: KeyChange[]): boolean {
     for (const instance of awaited ?? []) this.position.awaited.add(instance);
@@ -180,8 +191,9 @@ export class Watcher {
   }
 
   /**
-   * The watcher's cursor for this mirror's member, if it can be advanced now. Undefined if the cursor and the mirror
-   * refer to different runs of the member, or if the mirror still lacks notifications above the cursor (I1371).
+   * The watcher's cursor for the member whose notifications `mirror` copies, if that cursor can be advanced now.
+   * Undefined if the member has restarted between the cursor's notifications and the mirror's, so that their sequence
+   * numbers are not comparable, or if the mirror still lacks notifications above the cursor (I1371).
    */
   #cursorIn(mirror: Mirror): Cursor | undefined {
     const cursor = this.position.cursors.get(mirror.instance);
@@ -189,11 +201,11 @@ export class Watcher {
   }
 
   /**
-   * Whether the watcher may have missed a change, so that it must be reset.
+   * Whether the watcher may have missed a change, so that it must be reset, which makes its client list the keys again.
    *
-   * Each cursor is first moved to the oldest notification that is still available from its member. A cursor is *broken*
-   * if that skips any, as after the member has restarted. Every acknowledged write is reported by at least W members,
-   * so none is missed while fewer than W cursors are broken (I426).
+   * A cursor may point to notifications that its member no longer has, as after a restart. This method moves such a
+   * cursor forward to the oldest one that is available, and records it as *broken*. Every acknowledged write is
+   * reported by at least W members, so no write is missed while fewer than W cursors are broken (I426).
    */
   #mayHaveLost(): boolean {
     const { membership, copiesOf } = this.options;
@@ -232,8 +244,9 @@ export class Watcher {
   }
 
   /**
-   * Whether the mirrors have every notification that any member had when one of the watcher's cursors last skipped
-   * some. Once the watcher has processed those, the other members have made up for the gap, and it has missed nothing.
+   * Whether this node has fetched every change notification that any member had at the last time that one of the
+   * watcher's cursors had to skip lost notifications. The other members reported the same writes as the member with the
+   * gap. So once the watcher has processed what this node has, it has missed nothing.
    */
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>

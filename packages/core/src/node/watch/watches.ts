@@ -30,7 +30,10 @@ export interface WatchesOptions extends FeedOptions, WatcherOptions {
 }
 
 const LOOK_MS = 1_000;
-/** How long a watched topic, and a watcher between two pages, stay in memory without a request. */
+/**
+ * How long this node keeps the state of a watch without a request from its client: the subscription to the watched key
+ * or prefix, and the `Watcher` that the next request would continue.
+ */
 const IDLE_MS = 20_000;
 
 const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
@@ -43,8 +46,9 @@ export class Watches implements WatchApi {
   readonly #feeds = new Map<string, Feed>();
   readonly #polls = new Set<Poll>();
   /**
-   * The watchers that are between two pages, keyed by the cursor that they last returned, oldest first. A watcher that
-   * is resumed from here can use cached reads, and is not sent the same change twice.
+   * The watchers that have been sent a page of changes and have not asked for the next one yet, oldest first. Each is
+   * keyed by the position that it returned to its client, which the next request passes back. A watcher that is resumed
+   * from here can use cached reads, and is not sent the same change twice.
    */
   readonly #between = new Map<string, { readonly watcher: Watcher; readonly atMs: number }>();
   #cancelLook: (() => void) | undefined;
@@ -91,16 +95,17 @@ export class Watches implements WatchApi {
   }
 
   /**
-   * Handles a member's message that it has new change notifications for this node. If this node does not know the
-   * subscription, it tells the member to end it: it is from before a restart, or the message that ended it was lost.
+   * Handles a member's message that it has new change notifications for this node's subscription to a bucket. If this
+   * node has no such subscription, it tells the member to end it. The subscription is then from before a restart of
+   * this node, or the message that ended it was lost.
    */
   hearDue(bucket: string, member: string, instance: number): void {
     if (this.#feeds.get(bucket)?.hearDue(instance) !== true) this.#options.tell(member, endOf(this.#options, bucket));
   }
 
   /**
-   * Fails all waiting watch requests with `why`, so that their clients continue at other nodes, and stops fetching
-   * notifications.
+   * Called when the node stops. Fails all waiting watch requests with the error `why`, so that their clients continue
+   * at other nodes, and stops fetching change notifications from the members.
    */
   stop(why: Outcome<never>): void {
     this.#cancelLook?.();
@@ -111,8 +116,8 @@ export class Watches implements WatchApi {
 
   #refusal(query: WatchQuery): Outcome<never> | undefined {
     const { buckets, refusal } = this.#options;
-    // A watch continues after its bucket is deleted, when the bucket no longer counts as ordered. So only a first
-    // request is checked against that setting.
+    // Watching a range of sort keys requires an ordered bucket, but only a watch's first request is checked for that. A
+    // watch continues after its bucket is deleted, and the bucket then no longer counts as ordered.
     const problem = scopeProblem(query, query.cursor !== "" || isOrderedKind(buckets.kindOf(query.bucket)));
     if (problem !== undefined) return fail("bad-parameter", problem);
     if (this.#polls.size >= limits.watchersMax) return TOO_MANY;

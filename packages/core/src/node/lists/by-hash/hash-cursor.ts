@@ -29,8 +29,9 @@ export function positionByHash(hash: bigint, id: Uint8Array): Uint8Array {
 }
 
 /**
- * Converts a boundary between positions into the hash and ID after which a 0.2 list request continues. `cut` must be
- * the start of a partition, or lie directly after a position.
+ * Release 0.2 lists keys in the order of their hashes, and its request says where to continue by a hash and a key's ID.
+ * This computes the two from `cut`, the boundary up to which the list has been read. That boundary must be the start of
+ * a partition, or lie directly after a key's position.
  */
 export function placeAt(cut: Uint8Array): Pick<ListKeys, "fromHash" | "afterId"> {
   if (cut.length <= ID_AT) return { fromHash: 0n, afterId: NOTHING };
@@ -39,7 +40,8 @@ export function placeAt(cut: Uint8Array): Pick<ListKeys, "fromHash" | "afterId">
 
 export class HashCursor {
   /**
-   * The keys that the list has already returned. Set only for a list that returns each key of an ordered bucket once.
+   * The keys that this listing of a bucket has already returned, so that they are not returned again for further items
+   * of theirs. Set only when the keys of an ordered bucket are listed, rather than its items.
    */
   readonly named: NamedKeys | undefined;
 
@@ -51,8 +53,8 @@ export class HashCursor {
   }
 
   /**
-   * Decodes a cursor in the format of release 0.2 into the span that is left to list. Undefined if the text is not such
-   * a cursor.
+   * Decodes the paging cursor of a list of keys, in the format of release 0.2, into the span of positions that is left
+   * to list. Undefined if the text is not such a cursor.
    */
   open(cursor: string): Span | undefined {
     const { partitions } = this.environment.identity;

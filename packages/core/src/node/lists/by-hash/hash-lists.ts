@@ -51,8 +51,8 @@ export class HashLists {
       const local = this.node.replica.decode(record);
       const body = local && this.node.deleted.remainsOf(record.key, local.body);
       if (local !== undefined && (local.reaped === true || body === undefined)) return true;
-      // A damaged or otherwise doubtful record is listed with digest 0, which no healthy record has. The coordinator
-      // then reads that key individually.
+      // A record that is damaged, or whose state cannot be relied on for another reason, is listed with digest 0, which
+      // no healthy record has. The coordinator then reads that key individually, to find out whether it has a value.
       const isWhole = local !== undefined && !local.incomplete && body === local.body && isTelling(local);
       const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
       keys.push({ id: record.key, digest: isWhole ? local.digest : 0n, live });
@@ -66,7 +66,8 @@ export class HashLists {
         this.node.placements.isSyncing(request.partition);
       const say = (isSure: boolean): void => answer({ kind: "listed", status: isSure ? "ok" : "unknown", keys, more });
       if (unknown || !wantsRegisters) return say(!unknown);
-      // Flush before responding, because a vote counts only once it is on disk.
+      // For registers, wait for an fsync before responding. The coordinator counts each listed state as this node's
+      // consensus vote, and a vote counts only once it is on disk.
       this.node.storage.apply({}, (error) =>
         say(error === undefined && this.node.votingRights.mayPromise(request.partition)),
       );
@@ -74,7 +75,8 @@ export class HashLists {
   }
 
   /**
-   * Scans the partition's records from `fromHash` on. At that hash, it skips the IDs up to `afterId`, which were on an
+   * Scans a partition's records in the order of their key hashes, for one page of a list of keys. It starts at the
+   * request's `fromHash`. Among the keys with exactly that hash, it skips the IDs up to `afterId`, which were on an
    * earlier page.
    */
   #page(from: MessageOf<"list">, take: (record: StoredRecord) => boolean, done: (damaged: number) => void): void {
@@ -94,8 +96,10 @@ export class HashLists {
 }
 
 /**
- * Whether a register's record can count toward a majority that shows, without a read, whether the key has a value
- * (I359). As in a read, it must be a vote from the partition's current epoch. If it has an intent or an expired value,
+ * Whether the coordinator of a list of keys may rely on this replica's record of a register. If a majority of the
+ * owners reports the same such record, that shows whether the key has a value, without reading it (I359).
+ *
+ * As in a read, the record must be a vote from the partition's current epoch. If it has an intent or an expired value,
  * the key must be read individually.
  */
 function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {

@@ -39,11 +39,13 @@ export class HashWalk extends NameWalk {
 
   protected override asking(): Asking {
     const { ask } = super.asking();
-    // Ask for a single partition again after an owner's response was truncated. Each partition may return a whole page,
-    // and the responses for all partitions after a truncated one are wasted.
+    // Each round asks for twice as many partitions as the last, but for just one after an owner's response was
+    // truncated. The list cannot continue past a truncated partition, so the responses for all later partitions, each
+    // up to a whole page, would be wasted.
     this.partitionsMax = this.#wasCut ? 1 : Math.min(32, 2 * this.partitionsMax);
-    // Raise the limit after each truncated response. Tombstones and further items of the same key count toward the
-    // owners' limit, but add nothing to the page.
+    // After each truncated response, double the number of records that an owner may return, up to a maximum.
+    // Tombstones, and further items of a key that is already listed, count toward that number, but add nothing to the
+    // client's page.
     if (this.#wasCut) this.#rounds++;
     this.#wasCut = false;
     const limit = Math.max(ask.limit, Math.min(PASSED_AT_ONCE, ask.limit * 2 ** this.#rounds));

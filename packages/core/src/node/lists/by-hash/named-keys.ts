@@ -8,21 +8,22 @@ import { hashesBeside, sortStartOf } from "../../../base/key-id.js";
 import type { Primitives } from "../../../base/primitives.js";
 
 /**
- * The most keys that a cursor remembers, because it must fit into a URL. In a bucket with more than about 20 million
- * keys, a key may therefore be listed again on a later page.
+ * When the keys of an ordered bucket are listed by hash, the paging cursor names the keys that were already returned
+ * and may have further items. It names at most this many, because it must fit into a URL. In a bucket with more than
+ * about 20 million keys, a key may therefore be listed again on a later page.
  */
 const REMEMBERED_MAX = 384;
 
 export class NamedKeys {
   /**
-   * The hashes of the keys that were listed, computed without sort keys. All items of a key take their first 16 bits
-   * from this hash.
+   * The hashes of the keys that the list has already returned, computed without a sort key. The hash of each item of
+   * such a key has the same first 16 bits as the key's own.
    */
   readonly #hashes = new Set<bigint>();
 
   constructor(readonly primitives: Primitives) {}
 
-  /** Whether the key of this item has already been listed. */
+  /** Whether the list has already returned the key to which the item with this ID belongs. */
   has(id: Uint8Array): boolean {
     return this.#hashes.has(this.#hashOf(id));
   }
@@ -35,7 +36,10 @@ export class NamedKeys {
     return this.primitives.hash64(id.subarray(0, sortStartOf(id)));
   }
 
-  /** Writes into a cursor those listed keys that may still have items at or after `hash`. */
+  /**
+   * Writes into a paging cursor the keys that the list has already returned, as far as they may have further items on
+   * later pages. The next page begins at `hash`, so those are the keys whose hashes have the same first 16 bits.
+   */
   write(writer: Writer, hash: bigint): void {
     const { from, to } = hashesBeside(hash);
     const hashes = [...this.#hashes].filter((each) => each >= from && each <= to).slice(0, REMEMBERED_MAX);
