@@ -99,8 +99,8 @@ describe.each([
       const value = { n: base.n - 1, a: [...base.a, added] };
       const send = (): Promise<Answer> => save(at, base, value, { ...context, "idempotency-key": `${at}${added}` });
       if (added === 4) await send();
-      base = value;
       context = contextOf(await send());
+      base = value;
     }
     const [value, conflicts] = (await shown(at)) as [typeof base, object];
     expect([value.n, value.a.toSorted((a, b) => a - b), conflicts]).toEqual([6, [1, 2, 3, 4, 5], {}]);
