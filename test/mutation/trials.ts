@@ -88,12 +88,22 @@ async function judge(test: () => unknown, id: string, title: string): Promise<vo
   };
   log({ reached: control.reached });
   const together = control.reached.filter((name) => tried.has(name));
-  for (const name of control.reached.filter((name) => !tried.has(name))) await tryMutants(run, [name]);
-  await tryMutants(run, together);
+  const alone = control.reached.filter((name) => !tried.has(name)).map((name) => [name]);
+  const killed = (): number => control.reached.filter((name) => !living.has(name)).length;
+  /** A test that keeps state from one run to the next may have failed for that reason, and not because of a mutant. */
+  const passAgain = async (): Promise<void> => {
+    log({ trying: [] });
+    if ((await run([])).error !== undefined) throw new Error("the test cannot be repeated");
+  };
+  let confirmed = 0;
+  for (const names of [...alone, together]) {
+    await tryMutants(run, names);
+    if (confirmed > 0 || killed() === 0) continue;
+    await passAgain();
+    confirmed = killed();
+  }
+  if (killed() > confirmed) await passAgain();
   log({ trying: [] });
-  // A test that keeps state from one run to the next may have failed for that reason, and not because of a mutant.
-  const hasKilled = control.reached.some((name) => !living.has(name));
-  if (hasKilled && (await run([])).error !== undefined) throw new Error("the test cannot be repeated");
   limit({ cpuS: 3600, wallS: 3600 });
   log({ passed: id });
 }

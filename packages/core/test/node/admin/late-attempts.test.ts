@@ -135,6 +135,13 @@ describe("a frame of the client library that the network has delayed", () => {
     expect(deletion()[1]).toEqual([]);
   });
 
+  test("I1141: needs a confirmation of its own for each change of a bucket", () => {
+    const { client, confirm } = connected();
+    const deletion = () => client.ask({ kind: "client-delete-bucket", bucket: "b" });
+    confirm(0);
+    expect([deletion() === "send-again", deletion()]).toEqual([false, "send-again"]);
+  });
+
   test("I1144: brings no key back into a bucket that was deleted after it was sent", () => {
     const { cluster, client, confirm } = connected();
     expect(ask(cluster, (done) => cluster.node("n2").deleteBucket("b", done))).toBe("ok");

@@ -5,6 +5,7 @@ import { readQuorum } from "../../../src/node/quorums/quorum-plan.js";
 import { STABLE, SWITCHING } from "../../../src/ring/assignment.js";
 import { placementOf } from "../../../src/ring/placement.js";
 import type { Got } from "../../../src/wire/messages.js";
+import type { Member } from "../cluster.js";
 import { scene } from "../scenes.js";
 import { begun, holdBack, intercept, ownState, reassign, restartEmpty, store } from "../wiretap.js";
 
@@ -137,19 +138,40 @@ describe("a read whose coordinator's copy changes while the other owners are ask
   });
 });
 
-it("the result of a read stays valid for a program in the node's process, when the store uses its memory again", () => {
-  const { cluster, a, replace, shown } = scene();
-  replace(a, "v", { w: "all" });
-  const { storage } = cluster.member(a);
-  const peek = storage.peek.bind(storage);
-  const lent: Uint8Array[] = [];
-  storage.peek = (key) => {
-    const record = peek(key);
-    return record instanceof Uint8Array ? lent[lent.push(record.slice()) - 1] : record;
-  };
-  const id = cluster.id("b", "k");
-  const request = cluster.node(a).request(id, { via: "embedded", timeoutMs: 2_000 });
-  const got = cluster.wait<Outcome<Got>>((done) => cluster.node(a).get(request, { ...READ, id }, done));
-  for (const record of lent) record.fill(0);
-  expect(shown(got)).toEqual(["v"]);
+describe("when the store uses its memory again", () => {
+  /** Returns a function that overwrites the records which the store has shown so far. */
+  function lend({ storage }: Member): () => void {
+    const peek = storage.peek.bind(storage);
+    const lent: Uint8Array[] = [];
+    storage.peek = (key) => {
+      const record = peek(key);
+      return record instanceof Uint8Array ? lent[lent.push(record.slice()) - 1] : record;
+    };
+    return () => lent.splice(0).forEach((record) => record.fill(0));
+  }
+
+  it("the result of a read stays valid for a program in the node's process", () => {
+    const { cluster, a, replace, shown } = scene();
+    replace(a, "v", { w: "all" });
+    const reuse = lend(cluster.member(a));
+    const id = cluster.id("b", "k");
+    const request = cluster.node(a).request(id, { via: "embedded", timeoutMs: 2_000 });
+    const got = cluster.wait<Outcome<Got>>((done) => cluster.node(a).get(request, { ...READ, id }, done));
+    reuse();
+    expect(shown(got)).toEqual(["v"]);
+  });
+
+  it("a retry still has the state that it has read", () => {
+    const { cluster, a, own } = scene();
+    const operation = { id: new Uint8Array(16).fill(1), check: 1n, maybeRetry: true };
+    cluster.put(a, "k", "v", { operation, w: "all" });
+    const reuse = lend(cluster.member(a));
+    const { storage } = cluster.member(a);
+    const get = storage.get.bind(storage);
+    storage.get = (key, done) => {
+      reuse();
+      get(key, done);
+    };
+    expect([cluster.put(a, "k", "v", { operation }).ok, own(a)]).toEqual([true, ["v"]]);
+  });
 });

@@ -4,9 +4,21 @@ import type { Outcome } from "../../../src/base/failure.js";
 import { idPrefixOf, type KeyKind } from "../../../src/base/key-id.js";
 import type { ItemPage } from "../../../src/node/api/ranges.js";
 import { spanOfPart } from "../../../src/ordering/item-positions.js";
+import { unpack } from "../../../src/ordering/owner-page.js";
+import { COPYING } from "../../../src/ring/assignment.js";
 import { testPrimitives } from "../../primitives.js";
 import { codeOf, valueOf } from "../consensus/register-cluster.js";
-import { begun, freezeAssignments, holdBack, intercept, reassign, restartEmpty, send } from "../wiretap.js";
+import {
+  addressed,
+  begun,
+  freezeAssignments,
+  holdBack,
+  intercept,
+  reassign,
+  restartEmpty,
+  send,
+  store,
+} from "../wiretap.js";
 import { Shelf, UNREPAIRED } from "./shelf.js";
 
 function withItem(kind: KeyKind = "plain", members = 3) {
@@ -16,7 +28,7 @@ function withItem(kind: KeyKind = "plain", members = 3) {
   shelf.write("n1", "k", kind === "ordered" ? "s" : undefined, "v");
   cluster.timeline.run(50);
   const { partition } = shelf.keyOf("k");
-  /** Asks the member for its page of the item's partition. The returned function waits for the page's status. */
+  /** Asks the member for its page of the item's partition. The returned function waits for the refusal, or for what the page says of the item. */
   const askPage = (name: string, { epochsAhead = 0, asKind = kind } = {}) => {
     const epoch = cluster.node(name).placement(partition).epoch + epochsAhead;
     const prefix = idPrefixOf(testPrimitives, "b", "", asKind);
@@ -24,7 +36,8 @@ function withItem(kind: KeyKind = "plain", members = 3) {
     const answer = send(cluster, name, { kind: "range", ...spanOfPart(0, 1), limit: 9, bytesMax: 999, prefix, parts });
     return () => {
       const said = answer();
-      return said.kind === "range-said" ? said.parts[0]?.status : said.kind;
+      const [part] = said.kind === "range-said" ? said.parts : [];
+      return part?.status === "ok" ? unpack(part, []).entries[0]?.holding : part?.status;
     };
   };
   return { shelf, cluster, partition, askPage };
@@ -33,7 +46,7 @@ function withItem(kind: KeyKind = "plain", members = 3) {
 describe("an owner gives no page", () => {
   it("for another assignment, also if that changes while its disk reads", () => {
     const { cluster, partition, askPage } = withItem();
-    expect([-1, 0, 1].map((epochsAhead) => askPage("n2", { epochsAhead })())).toEqual(["fenced", "ok", "fenced"]);
+    expect([-1, 0, 1].map((epochsAhead) => askPage("n2", { epochsAhead })())).toEqual(["fenced", "value", "fenced"]);
     cluster.member("n2").storage.readDelayMs = 100;
     const status = askPage("n2");
     reassign(cluster, ["n2"], partition);
@@ -59,6 +72,52 @@ describe("an owner gives no page", () => {
     },
   );
 });
+
+describe.each([0, 1])(
+  "I343: an owner whose disk reads in %i ms leaves a register to a read of its own",
+  (readDelayMs) => {
+    function withRegister() {
+      const written = withItem("consistent");
+      written.cluster.member("n2").storage.readDelayMs = readDelayMs;
+      expect(written.askPage("n2")()).toBe("value");
+      return { ...written, id: written.shelf.keyOf("k").id };
+    }
+
+    it("while its vote is not on disk", () => {
+      const { shelf, cluster, askPage } = withRegister();
+      cluster.member("n2").storage.flushMs = 200;
+      shelf.write("n1", "k", undefined, "new");
+      cluster.timeline.run(20);
+      expect(askPage("n2")()).toBe("doubt");
+    });
+
+    it("if it has got the state as a copy, and has not voted for it", () => {
+      const { shelf, cluster, id, askPage } = withRegister();
+      cluster.cut("n1", "n2");
+      shelf.write("n1", "k", undefined, "new");
+      const { body } = send(cluster, "n3", { kind: "fetch", ...addressed(cluster, "n3", id) })() as {
+        body: Uint8Array;
+      };
+      store(cluster, "n2", body, id);
+      expect(askPage("n2")()).toBe("doubt");
+    });
+
+    it("if it has voted under an earlier assignment", () => {
+      const { cluster, partition, askPage } = withRegister();
+      reassign(cluster, ["n2"], partition);
+      expect(askPage("n2")()).toBe("doubt");
+    });
+
+    it("while the partition changes owners", () => {
+      const { shelf, cluster, partition, askPage } = withRegister();
+      const all = ["n1", "n2", "n3"];
+      reassign(cluster, all, partition, { from: all, to: ["n1", "n2"], phase: COPYING });
+      shelf.write("n1", "k", undefined, "new");
+      cluster.timeline.run(20);
+      expect(askPage("n2")()).toBe("doubt");
+    });
+  },
+);
 
 describe("a scan", () => {
   it("goes on with the new owners if the replicas know a newer assignment", () => {

@@ -1,7 +1,10 @@
 /** What a replica tells a coordinator about its copy, and which states it accepts (I17, I59, I233). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import type { RecordWrite } from "../../../src/ports/storage.js";
+import { decodeRecord, RecordEncoder, type LocalRecord } from "../../../src/replication/record.js";
 import type { Got, Message } from "../../../src/wire/messages.js";
+import { testPrimitives } from "../../primitives.js";
 import { valueOf } from "../consensus/register-cluster.js";
 import { scene } from "../scenes.js";
 import { addressed, begun, holdBack, ownState, reassign, restartEmpty, send, store } from "../wiretap.js";
@@ -48,18 +51,33 @@ describe("a replica", () => {
     expect(own(a)).toEqual(["v"]);
   });
 
-  it("does not confirm a state as a fallback if it keeps no hints", () => {
-    const { cluster, a, d, replace } = scene(4);
+  it.each([false, true])("does not confirm a state as a fallback if it keeps no hint; hints are on: %s", (hints) => {
+    const { cluster, a, d, replace } = scene(4, { hints });
     replace(a, "v");
+    // As when its queue of hints is full.
+    if (hints) cluster.node(d).hints.take = () => undefined;
     const instance = cluster.node(d).membership.memberTable.instanceOf(a) as number;
-    const hint = {
-      kind: "store-hint",
-      id: cluster.id("b", "k"),
-      body: ownState(cluster, a),
-      name: a,
-      instance,
-    } as const;
+    const id = cluster.id("b", "k");
+    const hint = { kind: "store-hint", id, body: ownState(cluster, a), name: a, instance } as const;
     expect(send(cluster, d, hint)()).toMatchObject({ status: "refused" });
+  });
+
+  it("hides a tombstone that is about to be removed, until a member turns out to have the deleted value still", () => {
+    const { cluster, a, replace } = scene();
+    replace(a, "v", { w: "all" });
+    const deleted = ownState(cluster, a);
+    replace(a, undefined, { w: "all" });
+    const tombstone = ownState(cluster, a);
+    const { storage } = cluster.member(a);
+    const stored = storage.disk.record(cluster.place("k")) as RecordWrite & { value: Uint8Array };
+    const record = decodeRecord(testPrimitives, stored.hash, stored.value) as LocalRecord;
+    const value = new RecordEncoder(testPrimitives).encode(stored.hash, { ...record, reaped: true });
+    storage.apply({ records: [{ ...stored, value }] }, () => {});
+    const answerAfter = (body: Uint8Array): Message => {
+      store(cluster, a, body);
+      return send(cluster, a, { kind: "fetch", ...addressed(cluster, a) })();
+    };
+    expect([tombstone, deleted].map(answerAfter)).toMatchObject([{ status: "absent" }, { status: "state" }]);
   });
 
   it("does not lose a write that arrives while its disk reads the key for a merge", () => {
