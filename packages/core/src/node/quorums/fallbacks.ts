@@ -6,7 +6,10 @@ import { limits } from "../../base/limits.js";
 import type { FallbackParts } from "./collaborators.js";
 
 export class Fallbacks {
-  /** Computed when the first fallback is needed: most requests need none. */
+  /**
+   * The fallbacks that have not been asked yet. The list is computed only when the first one is needed, because most
+   * requests need none.
+   */
   #rest: string[] | undefined;
 
   constructor(

@@ -67,12 +67,21 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
 /** How long a forwarded request waits for one owner before it also asks the next. */
 interface Patience {
   readonly patienceMs: number;
-  /** For how long this owner's response is still accepted, even after the next owner has been asked. */
+  /**
+   * For how long after a request was forwarded to an owner its response is still accepted, even if another owner has
+   * been asked meanwhile.
+   */
   readonly leftMs: number;
-  /** Whether the next owner may be asked early, as soon as this one turns slow or silent. */
+  /**
+   * Whether the request may be forwarded to another owner before `patienceMs` have passed, as soon as the owner that
+   * has it turns slow or silent.
+   */
   readonly isWatched: boolean;
   readonly isWrite: boolean;
-  /** Whether all requests of the key should run at this owner, as those of a document do. */
+  /**
+   * Whether all requests of the key should meet at the owner to which this one is forwarded, as the requests of a
+   * document do.
+   */
   readonly hasRole: boolean;
 }
 
@@ -105,8 +114,9 @@ export class Forwarding {
   }
 
   /**
-   * Forwards a write, as {@link get} forwards a read. `here` gets the command with the operation id under which the
-   * owners were asked, so that it can recognize an attempt that one of them has begun.
+   * Forwards a write to an owner. If this node turns out to be an owner itself, or no owner responds and `asFallback`
+   * allows it, the callback `here` coordinates the write on this node instead. It gets the command with the operation
+   * id that the owners were sent, so that it can recognize an attempt which one of them has begun.
    */
   put(
     request: Request,
@@ -116,9 +126,9 @@ export class Forwarding {
     asFallback: boolean,
   ): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
-    // A delete without a context that finds nothing leaves its receipt only with the owners that respond. If a silent
-    // owner executed the same delete later, it would remove what was written since. So such a delete is never sent to a
-    // second owner.
+    // A delete without a context is never sent to a second owner. Suppose the second finds nothing to delete and the
+    // client goes on to write the key. If the silent first owner then wakes up, it may know nothing of the second
+    // attempt, and would delete the new value.
     const isTraceless = isBlindDelete(command);
     const operation = command.operation ?? (asFallback && !isTraceless ? this.#name() : undefined);
     const named = (again: boolean): PutCommand =>
@@ -270,8 +280,9 @@ export class Forwarding {
   }
 
   /**
-   * Sends the request to one owner. Calls `done` with "lost" when the next owner should be asked, and a second time if
-   * the response still comes within `leftMs`: an owner that has started a write may need all the remaining time.
+   * Sends the request to one owner. If the next owner should be asked before this one has responded, `done` is called
+   * with "lost". It is then called again with the response, if that still comes within `leftMs`: an owner that has
+   * started a write may need all the remaining time.
    */
   #askOnce(
     request: Request,
@@ -314,12 +325,12 @@ export class Forwarding {
     if (!isWatched) return undefined;
     const { slowMembers } = this.node;
     const promptness = slowMembers.of(owner);
-    // The read that begins a document's update queues at the owner that will do the write. So it moves to another owner
-    // only once this one is judged slow, when the writes move too.
+    // A document's update should read at the same owner that will take its write. Writes move to another owner only
+    // when the current one is judged slow, so such a read is not hedged before that.
     const { rank } = promptness;
     const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
-    // A request that may run at any owner also has a time limit for each one (`patienceMs`), which moves it on if all
-    // owners are silent.
+    // A document's request gives up on its owner as soon as that is silent or its connection is down. Any other request
+    // needs more evidence, since it moves on to the next owner anyway after a fixed time (`patienceMs`).
     const isGone = (): boolean =>
       hasRole ? promptness.isSilent || promptness.line.isDown() : promptness.isSilent && promptness.isLate;
     return promptness.until(() => isGone() || (!isWrite && isBehind() && slowMembers.judge.takeHedge()), askNext);

@@ -287,8 +287,8 @@ export class GetDriver {
 
   #answerWhenDecided(): void {
     const { progress, needed, received, fallbacks, isUnproven } = this.#accumulator;
-    // A write that reads first must not use up its time on owners that are silent. If only those are left, it goes on
-    // with the fallbacks' replies.
+    // The read at the start of a write must leave time for the write itself. So if it has only fallbacks' replies and
+    // all owners are presumed down, a caller that accepts an unproven "not found" (`isUnprovenFine`) gets that now.
     const isGoodEnough = this.order.isUnprovenFine === true && isUnproven && this.#accumulator.expected === 0;
     if (progress === "waiting" && !isGoodEnough) return;
     if (progress === "impossible" && this.#calls.size > 0 && !isGoodEnough)
@@ -296,8 +296,8 @@ export class GetDriver {
     this.#answered = true;
     const { request } = this.order;
     request.answeredAtMs = this.node.clock.monotonicMs();
-    // Which replies have counted is noted only if the request's trace will be used. For a read that is part of a write,
-    // it is always noted, because the write may still turn out slow and be logged.
+    // The request's trace shows which replies have formed the quorum. That is recorded only if the trace will be used.
+    // If the read is part of a write, it is always recorded, because the write may still turn out slow and be logged.
     const isPart = request.operation !== "get";
     if (isPart || request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
     this.#patience?.cancel();

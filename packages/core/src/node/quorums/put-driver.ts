@@ -44,7 +44,7 @@ type Phase = "preparing" | "replicating" | "draining" | "refused" | "finished";
 
 /** The result of a successful write. */
 export interface WriteResult<T> {
-  /** What the caller has given the driver together with the state, for its response. */
+  /** The data for the client's response, such as the new context, which was computed together with the new state. */
   readonly value: T;
   readonly needed: number;
   readonly received: number;
@@ -75,14 +75,23 @@ export interface PutOrder {
 
 export class PutDriver<T> implements StoreListener {
   #phase: Phase = "preparing";
-  /** The encoded new state. It is released with the response, after which no further member is sent it. */
+  /**
+   * The encoded new state. It is freed once the client has its response, because no further member is sent the state
+   * after that.
+   */
   #body: Uint8Array = NOTHING;
-  /** What `done` gets back if the write succeeds. */
+  /**
+   * The data for the client's response that was computed together with the new state. It becomes `value` in the
+   * {@link WriteResult}.
+   */
   #value: T | undefined;
 
   /** The members that must be sent the state. While the partition moves, these are its old and its new owners. */
   #owners: readonly string[];
-  /** The epoch of the assignment that names `#owners`. */
+  /**
+   * The epoch of the partition's assignment from which the list `#owners` was taken. A different epoch shows that the
+   * owners have changed.
+   */
   #epoch: number;
   /** The owners that have been sent the state. One that rejects the epoch is taken out, so that it is sent the state again. */
   #sentTo: readonly string[] = NONE;
@@ -93,16 +102,25 @@ export class PutDriver<T> implements StoreListener {
   readonly #hints: PutHints;
   /** How the write to this node's own disk has ended; undefined until it has. */
   #ownStatus: StoredStatus | undefined;
-  /** Whether this node's copy is on disk, but does not count yet (see `#count`). */
+  /**
+   * Whether this node's copy is on disk, but does not count toward W yet, because this node is new and no other owner
+   * has confirmed its assignment (see `#count`).
+   */
   #isOwnCopyUncounted = false;
 
-  /** Ends the current wait: first the one for W replies, and while draining the one for the remaining replies. */
+  /**
+   * The timer for the current wait. Before the response, it ends the wait for W replies. After the response, it ends
+   * the wait for the remaining replies.
+   */
   #deadline: Deadline;
   /** When a write that lacks W replies fails: at the request's deadline, or sooner once W is out of reach. */
   #failAtMs: number;
   #silenceTimer: Deadline | undefined;
   #quorumTimer: Deadline | undefined;
-  /** Whether a write with `isOneEnough` has waited long enough for W replies. */
+  /**
+   * Set once a write that may succeed with a single copy (`isOneEnough`) has waited `quorumWaitMs` for W replies. One
+   * copy is enough from then on.
+   */
   #isQuorumOverdue = false;
 
   /**
@@ -110,7 +128,10 @@ export class PutDriver<T> implements StoreListener {
    * because the state would bring the deleted value back.
    */
   readonly #inFlight: InFlightEpoch;
-  /** Gives up this write's place among those that are draining, whose number is limited. */
+  /**
+   * Only a limited number of writes may wait for their remaining replies after the response. This function gives up
+   * this write's place among them.
+   */
   #leaveDraining: (() => void) | undefined;
 
   constructor(
@@ -150,7 +171,8 @@ export class PutDriver<T> implements StoreListener {
     this.node.replica.modify(
       this.order.request.key,
       (held) => {
-        // The deadline has passed while the record was read.
+        // If the request has timed out while the key's record was being read, the client was told that nothing was
+        // written. So nothing may be written now.
         if (this.#phase !== "preparing") return undefined;
         const decided = decide(held);
         if (!decided.ok) return this.#respond(decided);
@@ -193,8 +215,9 @@ export class PutDriver<T> implements StoreListener {
   #keepAsFallback(): Outcome<never> | undefined {
     const { self, hints, membership } = this.node;
     if (this.#owners.includes(self)) return undefined;
-    // This node cannot keep a hint for an owner whose join it has not heard of. And a fallback's copy without a hint would
-    // be deleted before it is delivered (I33).
+    // This node stands in for one of the owners whose join it has heard of, because it cannot keep a hint for any
+    // other. If there is none, it refuses the write: its copy would be deleted for lack of a hint before any owner had
+    // it (I33).
     const known = hints.targetsOf(this.#owners).map(({ name }) => name);
     const owner = known.find((each) => !membership.seemsAlive(each)) ?? known[0];
     if (owner === undefined) return OWNERS_UNKNOWN;
@@ -231,7 +254,8 @@ export class PutDriver<T> implements StoreListener {
   }
 
   #sendTo(owner: string): void {
-    // A call may fail at once, and so end the write while the caller of this method still goes through the owners.
+    // Sending to one owner may fail synchronously, and so end the write in the middle of a loop over the owners. The
+    // remaining owners are then skipped.
     if (this.#hasResponded) return;
     const { id } = this.order.request.key;
     const body = this.#body;
@@ -314,8 +338,9 @@ export class PutDriver<T> implements StoreListener {
   }
 
   /**
-   * Counts a reply toward W. A new member has its assignments from the member that admitted it, and they may be out of
-   * date. So until it has received the partition, its own copy counts only once another owner has accepted its epoch (I312).
+   * Counts a reply toward W. If this node has only just joined, its assignments come from the member that admitted it,
+   * and may be out of date. So until it has received the partition, its own copy counts only once another owner has
+   * stored a write that carried the same epoch (I312).
    */
   #count(from: string, reply: PutReply): void {
     const { fence, self } = this.node;
@@ -389,8 +414,9 @@ export class PutDriver<T> implements StoreListener {
   // Responding: acknowledge the write at W copies, or fail it.
 
   /**
-   * The write is acknowledged here, as soon as the accumulator has counted W members with the state on disk. Only a write with
-   * `isOneEnough` can be acknowledged with fewer, and no put, patch or document has that.
+   * The write is acknowledged here, as soon as the accumulator has counted W members with the state on disk. The one
+   * exception is a write with `isOneEnough`, such as that of an eventually consistent DynamoDB table, which settles for
+   * one copy to stay writable. Puts, patches and documents never do.
    */
   #respondIfDecided(): void {
     if (this.#hasResponded) return;
@@ -454,7 +480,10 @@ export class PutDriver<T> implements StoreListener {
 
   // Draining: wait for the remaining replies, and keep hints for the owners that lack the state.
 
-  /** Waits at most `hintWaitMs`, and not at all if too many writes are waiting already. */
+  /**
+   * After the response, waits for the replies of the remaining members, to learn which owners need a hint. It waits at
+   * most `hintWaitMs`, and not at all if too many writes are waiting already.
+   */
   #drain(): void {
     const { deadlines, hints, settings } = this.node;
     const isWorthWaiting = this.#phase === "draining" && settings.hints && !this.#hasAllReplies;
@@ -467,7 +496,8 @@ export class PutDriver<T> implements StoreListener {
     this.#deadline.cancel();
     this.#leaveDraining?.();
     this.#leaveDraining = undefined;
-    // A hint needs this node's own copy. If its disk is the last to reply, that reply calls this method again.
+    // Handoff delivers a hinted write from this node's own record, so no hint can be stored before that record is on
+    // disk. If this node's disk has not replied yet, its reply calls this method again.
     if (this.#phase === "finished" || (this.#phase === "draining" && this.#ownStatus === undefined)) return;
     this.#phase = "finished";
     const { epochs, self } = this.node;

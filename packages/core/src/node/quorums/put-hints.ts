@@ -11,7 +11,10 @@ const NONE: readonly never[] = [];
 export class PutHints {
   /** The owners for which this node keeps a hint. */
   owners: readonly string[] = NONE;
-  /** The hints that go to disk in one batch with this node's copy. */
+  /**
+   * The hints that were known to be needed before this node stored the write's state. They go to disk in one batch with
+   * that state.
+   */
   #withCopy: readonly TakenHints[] = NONE;
 
   /** From now until {@link close}, this node keeps its records of the partition, even if it stops being an owner (I483). */
@@ -22,7 +25,10 @@ export class PutHints {
     hints.expect(key.partition);
   }
 
-  /** Before this node stores the state `body`: adds hints for these owners. Returns false if there is no room for them. */
+  /**
+   * Adds hints for `owners`, which are already known to miss the state `body`. Call it before this node stores that
+   * state, so that the hints go to disk in the same batch. Returns false if there is no room for them.
+   */
   addWithCopy(body: Uint8Array, owners: readonly string[]): boolean {
     if (owners.length === 0) return true;
     const taken = this.hints.take(this.key, body, this.hints.targetsOf(owners));
@@ -32,12 +38,12 @@ export class PutHints {
     return true;
   }
 
-  /** What the batch with this node's copy must also write. */
+  /** The encoded hints that must be written in the same batch as this node's copy of the key. */
   get meta(): TakenHints["meta"] {
     return this.#withCopy.length === 0 ? NONE : this.#withCopy.flatMap(({ meta }) => meta);
   }
 
-  /** That batch is on disk, or has failed. */
+  /** Called when the batch with this node's copy of the key and its hints is on disk, or has failed. */
   onCopyStored(status: StoredStatus): void {
     for (const taken of this.#withCopy) taken.settled(status);
   }

@@ -18,7 +18,7 @@ export interface ReadRepairOptions {
 
 export class ReadRepair {
   readonly #options: ReadRepairOptions;
-  /** The number of states sent to members or merged on this node. */
+  /** How many read repairs this node has made since its start, of other members' records and of its own. */
   count = 0;
 
   constructor(options: ReadRepairOptions) {
@@ -36,7 +36,8 @@ export class ReadRepair {
     this.#options.notes.use(key.partition);
     const { epoch, phase } = placements.epochOf(key.partition);
     const message = { kind: "store", id: key.id, body, complete, epoch, phase } as const;
-    // The reply is ignored. But the state counts as in flight until it arrives, which delays the removal of tombstones.
+    // The member's reply is ignored. It is awaited all the same, because until it comes the repair counts as in flight,
+    // which keeps tombstones from being removed too early.
     peers.askWithin(name, message, limits.repairAnswerMs, () => {});
   }
 }

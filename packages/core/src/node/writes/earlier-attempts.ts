@@ -26,8 +26,8 @@ import type { Decided, NewVersions, OwnCopy } from "./new-version.js";
 import { responseOf, type Counted, type Put, type Written } from "./write-order.js";
 
 /**
- * Stops the driver of a put whose first attempt made no version, so that there is nothing to replicate. No client sees this
- * failure: put.ts responds with {@link EarlierAttempts.repeatOutcome} instead.
+ * Stops the replication of a retried put whose first attempt created no version, because it was refused or found
+ * nothing to delete. No client sees this failure: put.ts responds with {@link EarlierAttempts.repeatOutcome} instead.
  */
 export const FIRST_ATTEMPT_HAD_NO_EFFECT = fail("exists", "an earlier attempt has settled this write");
 
@@ -67,7 +67,8 @@ export class EarlierAttempts {
       return undefined;
     }
     if (put.searched?.failure !== undefined && !put.plan.sloppy) return put.searched.failure;
-    // No earlier attempt was found, but too few owners could vouch for that. The put goes on, and may get a second dot.
+    // No earlier attempt was found, but too few owners with a complete journal have responded to rule one out. The put
+    // goes on all the same, and may get a second dot.
     if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
     return undefined;
   }
@@ -98,7 +99,8 @@ export class EarlierAttempts {
       const { body } = put.stateWithFirstAttempt;
       const change = this.versions.join(key, states.parse(body), held);
       const merged = states.decode(change.body);
-      // A later write on this node may have replaced the first attempt, so that only the state from the read names it.
+      // A later write on this node may have replaced the first attempt's version, so that the merged state has no
+      // receipt of it any more. The state from the quorum read still has that receipt.
       const context = this.#contextOfAttemptIn(merged, put) ?? this.#contextOfAttemptIn(states.decode(body), put);
       if (context?.ok) return ok({ change, value: this.#written(put, context.value, merged) });
     }
@@ -122,8 +124,9 @@ export class EarlierAttempts {
   }
 
   /**
-   * The outcome of a first attempt that made no version. The response has the put's own context: a newer one would let the
-   * client overwrite values that were written since, and that it has never seen.
+   * Repeats the outcome of a first attempt that created no version: its refusal, or the success of a delete or touch
+   * that found nothing. The response has the put's own context. A newer one would let the client overwrite values that
+   * were written since, and that it has never seen.
    */
   #outcomeIn(receipt: PastOperation, put: Put, state: KeyState, counted: Counted): Outcome<PutDone> {
     const refusal = refusalIn(receipt);
@@ -136,8 +139,9 @@ export class EarlierAttempts {
   }
 
   /**
-   * The context that an earlier attempt's response had, if `state` covers that attempt. A failure if the attempt made no
-   * version, or if the operation id was used for another write. Undefined if no earlier attempt is known.
+   * Looks for an earlier attempt of the put that has taken effect in `state`, and returns the context that its response
+   * had. Returns undefined if there is none. Returns a failure, which stops the put, if the operation id was used for
+   * another write, or if the earlier attempt ended without a version to replicate.
    */
   #contextOfAttemptIn(state: KeyState, put: Put): Outcome<CausalContext> | undefined {
     const earlier = this.#find(put, state);
@@ -147,7 +151,9 @@ export class EarlierAttempts {
     return ok(contextOfAdopted(put.context, earlier.receipt.dot, earlier.receipt.stamp));
   }
 
-  /** Looks for an earlier attempt among the receipts in `state`, and those that the searches have found. */
+  /**
+   * Looks for an earlier attempt of the put, among the receipts in `state` and those that were found in the journals.
+   */
   #find({ plan, request, searched = NOT_SEARCHED }: Put, state: KeyState): EarlierAttempt<PastOperation> {
     if (plan.operation === undefined) return { kind: "new" };
     return this.node.dotSearch.earlier(request.key, plan.operation, state, searched);

@@ -24,7 +24,10 @@ export interface QuorumRead extends ReadResult {
   readonly state: KeyState;
 }
 
-/** False if the plan alone shows that the put needs no quorum read. {@link FirstRead.isNeeded} decides the other cases. */
+/**
+ * False if the kind of put alone shows that it needs no quorum read before it writes. {@link FirstRead.isNeeded}
+ * decides the other cases.
+ */
 export function mayNeedRead({ readsFirst, touch }: PutPlan): boolean {
   return readsFirst || touch !== undefined;
 }
@@ -36,8 +39,9 @@ export class FirstRead {
   ) {}
 
   /**
-   * A touch writes a value again with a new expiry. It needs the read only if this node has no record of the key: the key
-   * may have been deleted and its tombstone removed, and the touch must not bring it back.
+   * Whether the put must read from a quorum before it writes. Its plan says so, except for a touch, which writes a
+   * value again with a new expiry. A touch needs the read only if this node has no record of the key: the key may have
+   * been deleted and its tombstone removed, and the touch must not bring it back.
    */
   *isNeeded({ request, plan }: Put): Task<boolean> {
     if (plan.readsFirst || plan.touch === undefined) return plan.readsFirst;
@@ -45,8 +49,9 @@ export class FirstRead {
   }
 
   *read({ request, plan }: Put): Task<Outcome<QuorumRead>> {
-    // If only fallbacks respond and have nothing, the key may exist all the same. A retry goes on nevertheless, so that the
-    // store stays writable. A put that must replace everything that the key holds cannot.
+    // If only fallbacks respond and do not have the key, an owner may have it all the same. A retry accepts that result
+    // and writes, so that the store stays writable. A put that must replace everything that the key holds fails
+    // instead.
     const order = { request, r: "quorum", sloppy: plan.sloppy, isUnprovenFine: !plan.replacesFound } as const;
     const outcome = yield* waitFor<Outcome<ReadResult>>(undefined, (done) => this.readQuorum(order, done));
     if (outcome.ok) {
@@ -59,11 +64,13 @@ export class FirstRead {
   }
 
   /**
-   * Returns the put's outcome if the key's state ends it without a new version, and undefined if it goes on. A put that
-   * replaces whatever the key holds gets the context of the read here.
+   * Checks the put against the state from its quorum read. Returns its outcome if it needs no new version: for example,
+   * If-None-Match has found a value, or a delete has found none. Otherwise returns undefined. A put that is to replace
+   * all current versions, such as a delete without a context, gets the read's context here.
    */
   *applyConditions(put: Put, read: QuorumRead): Task<Outcome<PutDone> | undefined> {
-    // A retry whose first attempt was found has passed its conditions then.
+    // If the put's first attempt has taken effect, its conditions held at that time. Checking them again would fail on
+    // its own value.
     if (put.stateWithFirstAttempt !== undefined) return undefined;
     const { states, clock } = this.node;
     const { plan } = put;
@@ -91,7 +98,10 @@ export class FirstRead {
     return doubt && (ifAbsent || isBlindDelete) ? timedReadRefusal(this.node.states, doubt, state) : undefined;
   }
 
-  /** A value above the size limit is allowed only if it can be the merge of the key's siblings, which may be as large (I922). */
+  /**
+   * A value above the size limit is allowed only if the key's siblings together are about as large, because it may then
+   * be their merge, which a client must be able to write back (I922).
+   */
   #sizeRefusal({ isOversize, value }: PutPlan, values: readonly Sibling[]): Outcome<never> | undefined {
     if (!isOversize || value === undefined) return undefined;
     const heldBytes = values.reduce((sum, sibling) => sum + sibling.value.length, 0);

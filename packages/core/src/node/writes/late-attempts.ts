@@ -66,8 +66,8 @@ export class LateAttempts implements Attempts {
 
   /**
    * Checks a write over HTTP that may have waited through a pause of this process, and calls `then` with a refusal or
-   * without one (I1142). Many HTTP callers never retry. So the node first catches up, and refuses only if the caller
-   * has disconnected or a bucket was deleted meanwhile.
+   * without one (I1142). Many HTTP callers never retry, so a refusal needs a concrete reason. The node first fetches
+   * the metadata that it has missed, and refuses only if the caller has disconnected or a bucket was deleted meanwhile.
    */
   screenWrite({ arrivedAtMs, hangup }: Requester, then: (refusal?: Outcome<never>) => void): void {
     const { pauses, catchUp } = this.options;
@@ -92,8 +92,8 @@ export class LateAttempts implements Attempts {
     const stamp = membership.stamp(floor);
     if (!this.isInterrupted(request)) return ok(stamp);
     const ageMs = Math.ceil(clock.monotonicMs() - request.startedAtMs);
-    // A timestamp may lie in the past by at most the allowed clock skew, as those of all other versions do. An older
-    // request is refused instead.
+    // The version is about to be backdated to the request's start. No version's timestamp may be further behind than
+    // the allowed clock skew, so a request that began longer ago than that is refused.
     if (ageMs > limits.clockSkewMaxMs || this.#hasMissedDeletion) return WAITED_THROUGH_PAUSE;
     const startMs = clock.wallMs() - ageMs;
     return ok(Math.min(stamp, Math.max(stampAt(startMs), floor + 1)) as Stamp);

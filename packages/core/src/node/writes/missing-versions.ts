@@ -1,7 +1,10 @@
 /**
- * Fetches the versions that a put replaces, and that its coordinator has missed (step 3 in put.ts). A client can have read
- * them at other owners. The new version must list the writes that made them all the same: a retry of such a write may have
- * got a second dot at another coordinator, and that duplicate would otherwise come back as a sibling (I13).
+ * Fetches the versions that a put replaces, and that its coordinator has missed (step 3 in put.ts). A client can have
+ * read them at other owners.
+ *
+ * A new version lists the operation ids of the writes that it replaces, and needs the missed versions for that. A retry
+ * of such a write may have got a second dot, which the put's context does not cover. Only its listed id lets replicas
+ * drop that duplicate, which would otherwise come back as a sibling (I13).
  */
 import { limits } from "../../base/limits.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
@@ -12,10 +15,16 @@ import { recordOf } from "../replica/held.js";
 import type { WriteParts } from "./collaborators.js";
 import type { Fetched, Put } from "./write-order.js";
 
-/** The fetch may take this fraction of the request's remaining time. If no owner responds by then, the put goes on without it. */
+/**
+ * The fraction of a put's remaining time for which it waits for other owners to send the versions that this node lacks.
+ * If none responds by then, the put goes on without them.
+ */
 const TIME_FRACTION = 1 / 4;
 
-/** False if the put needs no fetch, as far as this node can tell without reading its disk. */
+/**
+ * Whether this node may lack versions that the put replaces, and should ask the other owners for them. It looks only at
+ * what is in memory.
+ */
 export function mayLackVersions({ placements, replica, states }: WriteParts, put: Put): boolean {
   const { request, plan, context } = put;
   if (put.stateWithFirstAttempt !== undefined || put.fetched !== undefined || context.vector.isEmpty) return false;

@@ -43,7 +43,10 @@ export interface OwnCopy extends Pick<Change, "incomplete" | "lifetime" | "merge
 interface CreateOptions {
   /** False if the caller adds further versions before it stores the state, so that encoding this one would be wasted. */
   readonly needsBody?: boolean;
-  /** False if the version only takes the place of a sibling that the same write has replaced. It then adds no sibling. */
+  /**
+   * Whether the limit on the number of siblings applies. It does not if the version only takes the place of a sibling
+   * that the same write has replaced.
+   */
   readonly isBounded?: boolean;
   /** The writes that made the versions which this one replaces, as other owners have reported them. */
   readonly fetched?: readonly PastOperation[] | undefined;
@@ -52,7 +55,10 @@ interface CreateOptions {
 export class NewVersions {
   /** How many writes have left their key with more siblings than `limits.siblingsWarn`. */
   siblingWarnings = 0;
-  /** How many actors writes have removed from version vectors, to keep those short. */
+  /**
+   * How many actors of departed members were dropped from version vectors since this node's start. Writes drop them to
+   * keep the vectors short.
+   */
   retiredActors = 0;
 
   constructor(private readonly node: WriteParts) {}
@@ -199,7 +205,8 @@ export class NewVersions {
     const refusal = doubt && timedWriteRefusal(doubt, copies);
     if (refusal !== undefined) return refusal;
     if (!isByTtl) return ok(plan.value && plan.expiresAtMs);
-    // If the members' clocks differ a little, the TTL counts from the latest, so that the value cannot expire early.
+    // If the members' clocks differ a little, the TTL counts from the clock that is furthest ahead, so that the value
+    // cannot expire early.
     return ok(expiryAt(Math.max(clock.wallMs(), doubt?.latestMs ?? 0), plan.ttlSeconds, undefined));
   }
 

@@ -54,20 +54,22 @@ export class Writes {
     // 2. Look for an earlier attempt on this node. Even a first attempt may arrive twice, or after its own retry.
     yield* this.#attempts.searchOwnJournal(put);
 
-    // 3. Fetch the versions that the put replaces and this node has missed. Another attempt may arrive meanwhile.
+    // 3. Fetch the versions that the put replaces and this node has missed. Another attempt of this put may take effect
+    //    during that wait, so the journal is checked again.
     const isFetching = mayLackVersions(this.node, put);
     if (isFetching) {
       put.fetched = yield* fetchMissingVersions(this.node, put);
       yield* this.#attempts.searchOwnJournal(put);
     }
 
-    // Steps 1 and 3 load this node's record into memory, so the fast path may be possible now.
+    // The quorum read and the fetch above load this node's record into memory, so the fast path may be possible now.
     if ((mayNeedRead(put.plan) || isFetching) && !this.#attempts.hasFoundAny(put)) {
       const fast = this.versions.createFast(put);
       if (fast !== undefined) return yield* waitFor(undefined, (done) => this.replicateFast(quorumOf(put), fast, done));
     }
 
-    // 4. Record what the put changes, for merges, if that is so much work that a worker must do it. Step 5 does the rest.
+    // 4. Compute the change record, which merges need, if that is so much work that a worker must do it. Other change
+    //    records come from the client, or are computed with the version.
     put.plan = yield* recordLargeChanges(this.node, put);
 
     // 5. Create the version and its dot, unless an earlier attempt has. The driver calls this with the record locked.

@@ -9,7 +9,7 @@ import type { NodeSettings } from "../api/settings.js";
 
 /** A key's siblings before and after a write that is being checked. */
 export interface SiblingsAfter {
-  /** Values that readers see before and after the write. */
+  /** The values that readers see before the write. `after` has those that they would see afterwards. */
   readonly before: readonly Sibling[];
   readonly after: readonly Sibling[];
   /** The size of the key's whole encoded state after the write. */

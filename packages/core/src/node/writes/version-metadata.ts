@@ -65,9 +65,9 @@ export function* recordLargeChanges(node: WriteParts, put: Put): Task<PutPlan> {
 }
 
 /**
- * Computes the change record and the touch mark of a write that {@link hasExtension}. `held` returns this node's state
- * of the key before the write. Returns undefined if the change record takes so long that {@link recordLargeChanges} must
- * have a worker compute it.
+ * Computes the change record and the touch mark of a new version. Call it only if {@link hasExtension} says that the
+ * write needs one of them. `held` returns this node's state of the key before the write. Returns undefined if the
+ * change record takes so long that {@link recordLargeChanges} must have a worker compute it.
  */
 export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
   const { changes } = write.plan;
@@ -96,9 +96,10 @@ export function touchOf({ plan, context }: Extended): Touch | undefined {
 }
 
 /**
- * Collects what a change record is computed from: the new value, and the versions that its writer had read. If this
- * node no longer has those versions, the record must not guess what has changed: the input then says that the read is
- * `forgotten`, or is undefined if the write replaces all siblings anyway.
+ * Returns what a change record is computed from: the new value, and the versions that its writer had read. If this node
+ * no longer has those versions, the record must not guess what has changed, so the result marks the read as
+ * `forgotten`. The result is undefined if no record is needed: for a delete, and for a forgotten read if the write
+ * replaces all siblings anyway.
  */
 function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, plan, context } = write;
@@ -118,9 +119,10 @@ function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Re
 }
 
 /**
- * Finds the versions that a client's read returned, by the read's context. They are looked for in the `held` states,
- * and in the recently replaced states that this node keeps in memory. `stored` returns the state in this node's record.
- * Returns undefined if it is not certain what the client has seen.
+ * Finds the versions that a client's read returned, by the read's context. It looks in `held`, the states of the key
+ * that the caller has at hand, and in the recently replaced states that this node keeps in memory. `stored` returns the
+ * bytes of this node's current state, from which those are restored. Returns undefined if it is not certain what the
+ * client has seen.
  */
 export function versionsRead(
   node: ExtensionParts,
@@ -136,9 +138,10 @@ export function versionsRead(
   if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();
   const shared = withSharedExpiry(read, node.states.sharedFromMs());
-  // A value that has expired by now may have been hidden from the client's read already. If all values expire at the
-  // same time, the context's timestamp shows whether the read returned them. That matters only if a later write has
-  // kept the key alive.
+  // A value that has expired by now may have been hidden from the client's read already. A context's timestamp is that
+  // of the newest version which the read returned. So if all values expire together and the timestamps match, the
+  // client saw them. If the whole key has expired by now, nothing is left to merge with, and the read is treated as
+  // unknown.
   const wasShown =
     !shared.some((version) => isExpired(version, nowMs)) ||
     (shared.every(({ expiresAtMs }) => expiresAtMs === shared[0]?.expiresAtMs) &&
@@ -148,8 +151,9 @@ export function versionsRead(
 }
 
 /**
- * Yields the `held` states, and then those recently replaced states that add a version which the writer has seen
- * (I627).
+ * Yields the states in which a client's read, with the version vector `seen`, is looked for: first `held`, the ones
+ * that the caller has at hand, and then each recently replaced state that has a further version which the client has
+ * seen (I627).
  */
 function* knownStates(
   seen: VersionVector,
@@ -167,7 +171,8 @@ function* knownStates(
       found.push(...covered(state));
       yield state;
     }
-    // The writer had seen all of this state, so its read cannot have returned a version that only older states have.
+    // The replaced states come newest first. Once the client had seen all writes of one of them, the older ones have
+    // only versions that were already replaced when it read.
     if (seen.dominates(outline.vector)) return;
   }
 }

@@ -21,11 +21,14 @@ export interface WriteOrder<Plan = PutPlan> {
 /** What other owners have of the versions that a put replaces. The coordinator's own copy may lack some of them. */
 export interface Fetched {
   /**
-   * The writes that made those versions. The new version lists them as replaced, so that a late retry of one of them is
-   * still recognized (I13).
+   * The operation ids of the writes whose versions the other owners have. The new version lists those that it replaces,
+   * so that a late retry of one of them is still recognized (I13).
    */
   readonly operations: readonly PastOperation[];
-  /** The state that the owners have sent; undefined if none has. */
+  /**
+   * The key's state at the other owners: the result of the put's quorum read, or else the last state that one of them
+   * has sent. Undefined if none has responded.
+   */
   readonly state: KeyState | undefined;
 }
 
@@ -33,7 +36,10 @@ export interface Fetched {
 export class Put implements WriteOrder {
   readonly request: Request;
   readonly copies: number;
-  /** `recordLargeChanges` replaces the plan by one that contains the finished change record. */
+  /**
+   * What the put writes. If a worker computes the put's change record, the plan is replaced by a copy that contains
+   * that record.
+   */
   plan: PutPlan;
   /** If the put replaces whatever the key holds, the quorum read widens this context to all that it has found. */
   context: CausalContext;
