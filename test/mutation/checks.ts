@@ -65,14 +65,20 @@ export function withSwitches(source: string, removals: Removal[]): string {
     const [before, after] =
       replacement === ""
         ? [`{ if (!isMutantOn(${index})) `, "}"]
-        : ["mutatedCondition((", `), ${indexOf("true")}, ${indexOf("false")})`];
+        : ["mutatedCondition(mutatedCount, (", `), ${indexOf("true")}, ${indexOf("false")})`];
     // At one offset, ranges close from the inside out, and then open from the outside in.
     insertions.push({ at: start, order: 2 * source.length - end, text: before });
     insertions.push({ at: end, order: -start, text: after });
   }
   insertions.sort((a, b) => a.at - b.at || a.order - b.order);
   const pieces = insertions.map(({ at, text }, i) => source.slice(insertions[i - 1]?.at ?? 0, at) + text);
-  return `const mutatedCondition = (value, toTrue, toFalse) =>
-    value ? !(toFalse >= 0 && isMutantOn(toFalse)) && value : (toTrue >= 0 && isMutantOn(toTrue)) || value;
+  // A condition in which another mutant has just changed a result is left alone, because the two could cancel out.
+  return `let mutatedCount = 0;
+    const mutatedCondition = (countBefore, value, toTrue, toFalse) => {
+      const index = value ? toFalse : toTrue;
+      if (index < 0 || mutatedCount !== countBefore || !isMutantOn(index)) return value;
+      mutatedCount++;
+      return !value;
+    };
     ${pieces.join("")}${source.slice(insertions.at(-1)?.at ?? 0)}`;
 }

@@ -137,3 +137,17 @@ it("I81: a member that has heard no other clock since its start stores no write 
   expect(cluster.put(a, "k", "v", { ttlSeconds: 60 })).toMatchObject({ failure: { effect: "none" } });
   expect(own(a)).not.toContain("v");
 });
+
+it.each([2, 3])(
+  "I81: a member whose clock is hours ahead of the rest of %i refuses a write that would win by its time",
+  (members) => {
+    const { cluster, a } = scene(members, {}, { conflicts: "lww" });
+    cluster.member(a).skewMs = 2 * 3_600_000;
+    for (const name of [...cluster.members.keys()]) {
+      cluster.stop(name);
+      cluster.restart(name);
+    }
+    cluster.timeline.run(3_000);
+    expect(codeOf(cluster.put(a, "k", "v"))).toBe("clock-skew");
+  },
+);

@@ -42,11 +42,12 @@ describe("a write while its partition changes owners", () => {
   });
 
   it("does not count the copy of a coordinator that has lost the partition, if it is strict", () => {
-    const { cluster, all, a, b, c, partition } = scene(3, { hints: true });
+    const { cluster, a, b, c, partition } = scene(3, { hints: true });
+    cluster.kill(c);
+    cluster.timeline.run(15_000);
     const command = cluster.putCommand("k", "v", { sloppy: false });
     const request = cluster.node(a).request(command.id, { via: "client", timeoutMs: 2_000 });
-    reassign(cluster, all, partition, { to: [b, c] });
-    cluster.kill(c);
+    reassign(cluster, [a, b], partition, { to: [b, c] });
     expect(codeOf(cluster.wait((done) => cluster.node(a).put(request, command, done)))).toBe("quorum-not-met");
   });
 });
@@ -61,6 +62,24 @@ it("a member on a new disk counts its own copy once an owner has confirmed the w
   expect(codeOf(cluster.put(b, "k", "v", { sloppy: false }))).toBe("ok");
 });
 
+it.each(["hangs", "is full"])("a member on a new disk does not count its own copy if that disk %s", (fault) => {
+  const { cluster, b, c } = scene();
+  restartEmpty(cluster, b);
+  cluster.kill(c);
+  const { storage } = cluster.member(b);
+  if (fault === "hangs") storage.flushMs = 60_000;
+  else storage.full = true;
+  expect(cluster.put(b, "k", "v").ok).toBe(false);
+});
+
+it("a coordinator that is no owner refuses a write for which it cannot keep a hint", () => {
+  const { cluster, a, b, c, d, own } = scene(4, { hints: true });
+  for (const name of [a, b, c]) cluster.kill(name);
+  // As when its queue of hints is full.
+  cluster.node(d).hints.take = () => undefined;
+  expect([codeOf(cluster.put(d, "k", "v", { w: 1 })), own(d)]).toEqual(["overloaded", []]);
+});
+
 it("no fallback gets a state unless the coordinator has noted that on disk, or the state could outlive its tombstone", () => {
   const { cluster, a, c, d, own } = scene(4, { hints: true });
   cluster.kill(c);
@@ -68,24 +87,41 @@ it("no fallback gets a state unless the coordinator has noted that on disk, or t
   expect([cluster.put(a, "k", "v").ok, own(d)]).toEqual([false, []]);
 });
 
-it.each(["hangs", "fails"])("a write that is content with one copy fails if the only disk %s", (fault) => {
-  const lax: VersionsFunction<undefined> = {
-    name: "lax",
+describe("a function at the only owner that is up", () => {
+  const write: VersionsFunction<"one-replica" | "quorum"> = {
+    name: "write",
     weightOf: () => 0,
-    needs: () => "one-replica",
+    needs: (need) => need,
     run: () => ok({ versions: [{ value: Uint8Array.of(1) }] }),
     write: () => {},
-    read: () => undefined,
+    read: () => "quorum",
   };
-  const cluster = TestCluster.of(3, 1, {}, { functions: [lax] });
-  for (const name of ["n2", "n3"]) cluster.kill(name);
-  const { storage } = cluster.member("n1");
-  if (fault === "hangs") storage.flushMs = 60_000;
-  else storage.full = true;
-  const node = cluster.node("n1");
-  const request = node.request(cluster.id("b", "k"), { via: "node", timeoutMs: 5_000 });
-  const operation = { function: lax, argument: undefined };
-  expect(cluster.wait<Outcome<Ran>>((done) => node.functions.run(request, operation, undefined, done)).ok).toBe(false);
+
+  function alone() {
+    const cluster = TestCluster.of(3, 1, {}, { functions: [write] });
+    for (const name of ["n2", "n3"]) cluster.kill(name);
+    const node = cluster.node("n1");
+    const begin = (argument: "one-replica" | "quorum") => {
+      const request = node.request(cluster.id("b", "k"), { via: "node", timeoutMs: 5_000 });
+      return begun<Outcome<Ran>>(cluster, (done) =>
+        node.functions.run(request, { function: write, argument }, undefined, done),
+      );
+    };
+    return { storage: cluster.member("n1").storage, begin };
+  }
+
+  it.each(["hangs", "is full"])("fails if the disk %s, although one copy would do", (fault) => {
+    const { storage, begin } = alone();
+    if (fault === "hangs") storage.flushMs = 60_000;
+    else storage.full = true;
+    expect(begin("one-replica")().ok).toBe(false);
+  });
+
+  it("fails if it needs a quorum, also behind one that does not", () => {
+    const { begin } = alone();
+    const calls = (["one-replica", "one-replica", "quorum"] as const).map(begin);
+    expect(calls.map((outcome) => outcome().ok)).toEqual([true, true, false]);
+  });
 });
 
 describe("a forwarded write whose owner may have started it", () => {

@@ -1,6 +1,7 @@
 /** A read counts only the copies that must have every acknowledged write, on the fast path and on the general one (I17, I59). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
+import type { VersionsRead } from "../../../src/node/api/functions.js";
 import { readQuorum } from "../../../src/node/quorums/quorum-plan.js";
 import { STABLE, SWITCHING } from "../../../src/ring/assignment.js";
 import { placementOf } from "../../../src/ring/placement.js";
@@ -136,6 +137,29 @@ describe("a read whose coordinator's copy changes while the other owners are ask
     cluster.member(a).storage.readDelayMs = 1;
     expect(shown(read())).toEqual(["v"]);
   });
+});
+
+it("I470: a read that would be content with one replica still asks a quorum while it can", () => {
+  const { cluster, a, b, without, replace } = scene();
+  replace(a, "old", { w: "all" });
+  without(a, () => replace(b, "new"));
+  const node = cluster.node(a);
+  const request = node.request(cluster.id("b", "k"), { via: "node", timeoutMs: 2_000 });
+  const read = cluster.wait<Outcome<VersionsRead>>((done) => node.functions.readVersions(request, done));
+  expect(read).toMatchObject({ value: { isFromQuorum: true, state: { siblings: [{ value: cluster.bytes("new") }] } } });
+});
+
+it("a read of expired values returns none that is still alive", () => {
+  const { cluster, a } = scene();
+  for (const ttlSeconds of [1, 60]) {
+    const key = `lives ${ttlSeconds} s`;
+    cluster.put(a, key, "v", { ttlSeconds });
+    cluster.timeline.run(1_100);
+    const request = cluster.node(a).request(cluster.id("b", key), { via: "node", timeoutMs: 2_000 });
+    expect(cluster.wait((done) => cluster.node(a).getExpired(request, done))).toMatchObject({
+      value: { length: Number(ttlSeconds === 1) },
+    });
+  }
 });
 
 describe("when the store uses its memory again", () => {

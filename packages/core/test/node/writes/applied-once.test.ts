@@ -4,6 +4,7 @@ import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import { patchTypeFor } from "../../../src/merging/values/patch.js";
 import { operationsOf } from "../../../src/versions/retries.js";
+import { touchOf } from "../../../src/versions/touch.js";
 import type { MessageOf, OperationTag, PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { codeOf, valueOf } from "../consensus/register-cluster.js";
 import { scene } from "../scenes.js";
@@ -38,6 +39,20 @@ describe.each(WRITES)("the retry of a %s", (_, how) => {
       valueOf(cluster.put(a, "k", PATCH, { ...how, ...FIRST }));
       for (let at = 0; at < later; at++) replace(a, "{}", { contentType: "application/json", ...named(2 + at) });
     });
+    const { vector } = stateAt(missed, a);
+    valueOf(cluster.put(c, "k", PATCH, { ...how, ...RETRY }));
+    expect(stateAt(missed, c).vector.equals(vector)).toBe(true);
+  });
+
+  it("waits for the owners that have answered its read, although they are slow to search their journals", () => {
+    const missed = scene(3, {}, { conflicts: "lww" });
+    const { cluster, a, b, c, without, replace } = missed;
+    without(c, () => {
+      valueOf(cluster.put(a, "k", PATCH, { ...how, ...FIRST }));
+      for (const name of [2, 3]) replace(a, "{}", { contentType: "application/json", ...named(name) });
+    });
+    for (const name of [a, b])
+      cluster.timeline.after(limits.fallbackAfterMs + 100, holdBack(cluster, name, ["find-receipts"]));
     const { vector } = stateAt(missed, a);
     valueOf(cluster.put(c, "k", PATCH, { ...how, ...RETRY }));
     expect(stateAt(missed, c).vector.equals(vector)).toBe(true);
@@ -87,14 +102,51 @@ it.each([...WRITES, ["retry", { contentType: "application/json", ...RETRY }] as 
   },
 );
 
-it("a first attempt that arrives again after a restart of its coordinator undoes no later write", () => {
-  const { cluster, a, own } = scene(3, {}, { conflicts: "lww" });
-  for (const name of [1, 2, 3]) valueOf(cluster.put(a, "k", `v${name}`, named(name)));
+it("a first attempt that arrives again undoes no later write, also if its deduplication record is only on disk", () => {
+  const { cluster, a, own } = scene(1, { journalMemoryBytes: 200_000 }, { conflicts: "lww" });
+  const attempt = (name: number) => valueOf(cluster.put(a, "k", `v${name}`, named(name)));
+  for (let name = 1; name <= 250; name++) attempt(name);
   cluster.stop(a);
   cluster.restart(a);
   cluster.settle();
-  valueOf(cluster.put(a, "k", "v1", FIRST));
-  expect(own(a)).toEqual(["v3"]);
+  cluster.member(a).storage.readDelayMs = 1;
+  for (const name of [1, 100, 200, 220]) attempt(name);
+  expect(own(a)).toEqual(["v250"]);
+});
+
+it("a retry whose first attempt was lost replaces no value that its client has not seen", () => {
+  const { cluster, a, replace, own } = scene();
+  replace(a, "theirs", { w: "all" });
+  valueOf(cluster.put(a, "k", "mine", RETRY));
+  expect(own(a)).toEqual(["mine", "theirs"]);
+});
+
+it("a retry of a patch keeps a write that its coordinator has accepted during the search for the first attempt", () => {
+  const { cluster, a, replace, own } = scene();
+  const json = { contentType: "application/json", w: "all" } as const;
+  replace(a, '{"n":1}', json);
+  const release = holdBack(cluster, a, ["receipts-reply"]);
+  const retry = begun<Outcome<PutDone>>(cluster, (done) =>
+    cluster.begin(a, "k", PATCH, done, { ...AS_PATCH, ...RETRY }),
+  );
+  cluster.timeline.run(10);
+  replace(a, '{"n":2}', json);
+  release();
+  valueOf(retry());
+  expect(own(a)).toEqual(['{"n":2,"title":"a"}']);
+});
+
+it("a touch that has found nothing succeeds without effect when it arrives again, although the key has a value then", () => {
+  const { cluster, all, a, replace, own } = scene();
+  const context = replace(a, "session", { w: "all" });
+  const touch = touchOf(cluster.stateOf(cluster.get(a, "k")).siblings);
+  // As after a delete whose tombstone has been removed.
+  for (const name of all)
+    cluster.member(name).storage.apply({ records: [{ ...cluster.place("k"), value: undefined }] }, () => {});
+  const attempt = () => valueOf(cluster.put(a, "k", "session", { context, touch, ttlSeconds: 60, ...FIRST })).context;
+  attempt();
+  replace(a, "new", { w: "all" });
+  expect([attempt(), own(a)]).toEqual([context, ["new"]]);
 });
 
 it("an idempotency key stays taken by a write whose outcome is unknown", () => {
@@ -125,7 +177,9 @@ it("a coordinator that gets one of its own dots back, which it had lost, uses no
   storage.apply({ records: early && [early] }, () => {});
   store(cluster, a, ownState(cluster, c));
   without(b, () => replace(a, "other"));
-  expect(cluster.values(c, "k", { r: "all" })).toEqual(["other", "v3"]);
+  const [one, other] = cluster.stateOf(cluster.get(c, "k", { r: "all" })).siblings;
+  expect(other?.dot).toBeDefined();
+  expect(other?.dot).not.toEqual(one?.dot);
 });
 
 describe("a refused write", () => {
