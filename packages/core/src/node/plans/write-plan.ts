@@ -141,9 +141,9 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
     },
     patch: patch?.value,
     // If an HTTP caller has not said whether this is its update's first attempt (`unknown`), the update must be treated
-    // as a possible retry. `maybeRetry` is set here, and not by the node that received the HTTP request and forwarded
-    // the command. An owner of release 0.5 that saw the flag would skip checking whether the update has missed a newer
-    // version.
+    // as a possible retry. The flag `maybeRetry` is set only now, by the node that plans the write. The node that
+    // received the HTTP request must not set it before forwarding the command, because an owner of release 0.5 that saw
+    // the flag would skip checking whether the update has missed a newer version.
     operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
     judgesAttempt: http?.attempt !== undefined,
     context: following?.token ?? context,
@@ -215,9 +215,12 @@ export function ttlOf(
 }
 
 /**
- * Whether a new version gets a change record. None does in a last-write-wins bucket. The bucket setting `changes:
- * "off"` turns change records off too, except for a write without a context. That may be a key's first update, whose
- * record tells the merge that its numbers are increments, and not values that a put has set.
+ * Whether a new version gets a change record, which tells a later merge what the write has changed. No version does in
+ * a last-write-wins bucket.
+ *
+ * The bucket setting `changes: "off"` turns change records off too, except for a write without a context. Such a write
+ * may come from an update that found the key absent, and so had no context to send. If that update counts from 0 to 1,
+ * only its change record tells the merge that the 1 is an increment, and not a value that a put has set.
  */
 export function keepsRecord({ conflicts, changes }: BucketConfig, hasContext: boolean): boolean {
   return conflicts !== "lww" && (changes !== "off" || !hasContext);

@@ -62,8 +62,9 @@ const RETRY_MS = 2_000;
  */
 const PAUSE_MS = 2;
 /**
- * The pause after the disk has refused a write. It is long because each refused write makes the node count and hash its
- * partition again.
+ * A background job rewrites the committed tombstones of registers with a flag that takes them out of the sorted index.
+ * This is its pause after the disk has refused such a write. The pause is long because a refused write is rolled back,
+ * after which the node must count the partition's keys and build its Merkle tree again.
  */
 const REFUSED_PAUSE_MS = 30_000;
 
@@ -72,8 +73,9 @@ export class ChosenTombstones {
   readonly #dueSooner = new Signal();
   #wasRefused = false;
   /**
-   * How many tombstones of registers were newly stored, or skipped by range queries, and have not yet been made up for.
-   * The next batch of reads that confirm deletes is larger by this number, so that the job keeps pace.
+   * A background job reads deleted registers in batches, to confirm that each delete is committed before its tombstone
+   * is taken out of the sorted index. This is the extra size of its next batch, so that the job keeps pace. It rises by
+   * one for each tombstone that is stored or that a range query has to skip, and falls as batches are read.
    */
   #owed = 0;
 
@@ -97,15 +99,19 @@ export class ChosenTombstones {
   }
 
   /**
-   * Call this whenever a register's tombstone is stored. It schedules a background pass, which confirms that the delete
-   * is committed, and then hides the tombstone from range queries.
+   * Call this whenever a register's tombstone is stored. It schedules background work that takes the tombstone out of
+   * the sorted index, so that range queries need not read and skip it. That work first confirms that the delete is
+   * committed: a stored tombstone may be only a proposal that is never chosen, and then the key must still be found.
    */
   expect(): void {
     this.#owed++;
     this.#passIn(GATHER_MS);
   }
 
-  /** Schedules a pass over the unconfirmed tombstones at once. Call it whenever a reader has had to skip one. */
+  /**
+   * Call this whenever a range query has read a register's tombstone in vain. It schedules at once the background work
+   * that confirms that such deletes are committed, and takes their tombstones out of the sorted index.
+   */
   hurry(): void {
     this.#owed++;
     this.#passIn(0);
@@ -133,8 +139,9 @@ export class ChosenTombstones {
   }
 
   /**
-   * Goes once, in batches, through all tombstones of registers that range queries still have to skip. Each one whose
-   * delete a read confirms as committed is taken out of the sorted index. Returns the number of those that remain.
+   * Goes once, in batches, through the tombstones of registers that are still in the sorted index, where range queries
+   * waste time reading them. A stored tombstone may be only a proposal that a majority never votes for, so it is taken
+   * out of the index only if a read confirms the delete as committed. Returns the number of tombstones that remain.
    */
   *#pass(): Task<number> {
     const { environment, storage, registers, order } = this.parts;

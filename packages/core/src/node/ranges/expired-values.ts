@@ -41,8 +41,8 @@ const WRITING_BYTES_MAX = 4 * limits.pageBytesMax;
 const WRITE_BYTES = 1_024;
 const RELISTED_AT_ONCE = 64;
 /**
- * After the disk has refused a write, no expired record is taken out of the sorted index, or put back into it, for this
- * long.
+ * Expired records are taken out of the sorted index so that queries need not skip them, and are put back if the clock
+ * turns out to have been ahead. Both need a write. After the disk has refused one, neither is tried for this long.
  */
 const PAUSE_MS = 10_000;
 
@@ -53,8 +53,9 @@ export class ExpiredValues {
    */
   #latestMs = Infinity;
   /**
-   * The callbacks of the queries that wait for a running {@link check}, which reads the sorted index to find records
-   * that were wrongly taken out of it as expired. Undefined if no check is running.
+   * A record that was taken out of the sorted index as expired is alive again if the clock goes back. The index keeps
+   * one entry for each such record, sorted by expiry time, and {@link check} reads those entries to find the live ones.
+   * These are the callbacks of the queries that wait for that read. Undefined if no such read is running.
    */
   #waiting: ((isListed: boolean) => void)[] | undefined;
   #isRelisting = false;
@@ -68,8 +69,8 @@ export class ExpiredValues {
 
   /**
    * Checks whether the sorted index still lists every live record. It may not: records are taken out of it when they
-   * have expired, and are alive again if the clock then goes back. `done` gets true if no such record exists. Otherwise
-   * it gets false, and a background task puts those records back.
+   * have expired, and are alive again if the clock then goes back. `done` gets true if no live record is missing from
+   * the index. Otherwise it gets false, and a background task puts the missing records back.
    */
   check(done: (isListed: boolean) => void): void {
     const { order } = this.parts;
@@ -139,8 +140,11 @@ export class ExpiredValues {
 
   /**
    * Whether a record that expires at `expiryMs` may be taken out of the sorted index now. It must have expired even by
-   * the slowest clock. Nor may {@link check} be searching for records that were wrongly taken out, because that search
-   * might miss this one.
+   * the slowest member's clock.
+   *
+   * No record is taken out while {@link check} is running, which looks for records that were taken out earlier but are
+   * alive again because the clock has gone back. That check has already begun to read its list of such records, and
+   * might miss one that is added now.
    */
   #mayUnlist(expiryMs: number): boolean {
     return expiryMs <= this.#earliestMs && this.#waiting === undefined && !this.#isRelisting && !this.#isPaused;
@@ -165,9 +169,11 @@ export class ExpiredValues {
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
         if (record?.unlisted === true) return { ...record, unlisted: false };
-        // The record's `unlisted` flag cannot be cleared, because the record is damaged, or has replaced a damaged one.
-        // So change its index entries directly, to make queries find it again. If the added entries turn out to be
-        // stale, the next query that finds them removes them.
+        // This record was taken out of the sorted index as expired, but is alive again because the clock has gone back.
+        // Normally it is put back by rewriting it without its flag `unlisted`. But the flagged record is no longer
+        // there to rewrite: it is damaged, or was replaced after damage. So change the index entries directly, to make
+        // queries find the key again. If the added entries turn out to be stale, the next query that finds them removes
+        // them.
         storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
         return undefined;
       };

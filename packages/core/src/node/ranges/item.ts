@@ -1,4 +1,7 @@
-/** An item of a page. Most callers use only some of its fields, so each is computed when it is read. */
+/**
+ * One result of a range query, a scan or an index query. Most callers use only some of its fields, so each is computed
+ * when it is read.
+ */
 import { namesOf, sortStartOf } from "../../base/key-id.js";
 import { isRegisterBody, valueIn } from "../../consensus/register.js";
 import type { KeyState } from "../../versions/key-state.js";

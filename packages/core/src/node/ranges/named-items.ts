@@ -1,7 +1,7 @@
 /**
  * Reads the possible matches of an index query in a batch, with one message to each member (I1390). This works like a
  * range query over an explicit list of items, and has the same rule: a value is accepted if a quorum of its owners
- * agrees on it. The caller reads each remaining item individually.
+ * agrees on it. Each item for which no quorum agrees in time is left to the caller, which reads it individually.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { hashOfId, isRegister } from "../../base/key-id.js";
@@ -62,8 +62,9 @@ export function readNamed(
     calls.end();
     done(items);
   };
-  // Wait only for a part of the page's time. Items that the batch has not delivered by then are read individually, from
-  // all their owners at once, and those reads need the rest of the time.
+  // The items were requested together, with one message to each member. Wait for those responses only for a part of the
+  // time that the client's query has left. Items that have not arrived by then are read individually, from all their
+  // owners at once, and those reads need the rest of the time.
   const timer = deadlines.at(clock.monotonicMs() + read.patienceMs, end);
   let index = 0;
   let next = 0;

@@ -1,10 +1,11 @@
 /**
- * Finds the positions, in the sorted index, of this node's items whose keys have a given prefix, for one response
- * (I560).
+ * Finds this node's items whose keys have a given prefix, and returns their positions in the sorted index. An owner
+ * uses this to build one response to a range query, a scan or a list of keys (I560).
  *
- * There are two ways to do that. If the prefix is frequent, it is fastest to walk the bucket's items in order and
- * filter them. If it is rare, it is fastest to collect all keys with the prefix from the index of names, and sort them
- * by position. Which case applies is known only at the end, so the two ways alternate until one finishes.
+ * There are two ways to find them. If the prefix is frequent, it is fastest to walk all of the bucket's items in the
+ * order of their positions, and filter them. If it is rare, it is fastest to collect the keys with the prefix from the
+ * part of the index that is sorted by key name, and then sort them by position. Which case applies is known only at the
+ * end, so the two ways alternate until one finishes.
  */
 import { compareBytes, startsWith } from "../../base/bytes.js";
 import { hashOfId, isItem, sortStartOf } from "../../base/key-id.js";
@@ -43,9 +44,9 @@ const ENTRIES_AT_ONCE = { first: 32, max: 1_024 };
 /** The cost of one seek in the sorted index, in units of the work of reading one entry. */
 const SEEK_WORK = 16;
 /**
- * How much work one response to a range query or a list may spend on finding the keys with the wanted prefix, counted
- * in index entries read. Two strategies alternate, and each gets about this much: filtering all of the bucket's items,
- * and looking the prefix up among the keys sorted by name.
+ * An owner has two strategies to find the keys with a wanted prefix for a range query or a list: filtering all of the
+ * bucket's items, and looking the prefix up among the keys sorted by name. They alternate. This is about how many index
+ * entries each strategy may read for one response, so together they may read twice as many.
  */
 const WORK_MAX = 32_768;
 
@@ -74,14 +75,15 @@ export class OwnPositions {
   readonly #items = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
   readonly #names = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
   /**
-   * The sorted index also lists all keys by name (the space `name`), where those with the wanted prefix are adjacent.
-   * This is the part of that range which is still to be read. Undefined once all of it has been read.
+   * One part of the sorted index (the space `name`) lists all keys in the order of their names, so the keys with the
+   * prefix that the query asks for are adjacent there. This is the range of those keys that is still to be read.
+   * Undefined once all of it has been read.
    */
   #unreadNames: Span | undefined;
   /**
-   * The keys with the wanted prefix that have been found so far by name (in the space `name`), each as its position
-   * without a sort key. Once all are known, they are sorted in descending order, so that the next one to return is at
-   * the end.
+   * The keys with the query's prefix that have been found so far in the part of the sorted index that lists all keys in
+   * the order of their names. Each is stored as its position without a sort key. Once all are known, they are sorted in
+   * descending order, so that the next one to return is at the end.
    */
   readonly #keys: Uint8Array[] = [];
 
@@ -175,9 +177,10 @@ export class OwnPositions {
     while (keys.length > 0 && compareBytes(behindKey(keys.at(-1) as Uint8Array), rest.from) <= 0) keys.pop();
     const key = keys.at(-1);
     if (key === undefined || compareBytes(key, rest.to) >= 0) return done({ positions: [], cut: rest.to });
-    // The sorted index lists each item twice: by position (the space `item`), and by name (the space `name`). Read this
-    // key's items from the second. All keys with the wanted prefix are adjacent there, in disk blocks that were just
-    // read, whereas in the first, each key would need a block of its own.
+    // Read the items of `key`, the next key with the query's prefix. The sorted index lists each item twice: by
+    // position (the space `item`), and by name (the space `name`). Use the second list. All keys with the prefix are
+    // adjacent there, in disk blocks that were just read. Positions begin with bits of the key's hash, so in the first
+    // list these keys are scattered, and each would cost the read of another block.
     const names: Space = {
       entriesIn: ({ from, to, reverse }) => ({ from: nameAt(from), to: nameAt(to), reverse }),
       positionOf: (entry) => positionIn(groupAt(key), idInBucketEntry(entry)),

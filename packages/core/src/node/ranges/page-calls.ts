@@ -298,8 +298,9 @@ export class PageCalls {
       this.#proceed();
     };
     question.waiting++;
-    // When the two nodes have agreed on the partition's assignment, continue from a timer. That may happen
-    // synchronously, while the caller is still processing the other partitions in the member's response.
+    // `member` has refused the request because it has another assignment of the partition than this node, so the two
+    // exchange their assignments. Continue from a timer afterwards. The exchange may end synchronously, while the
+    // caller is still processing the other partitions in the member's response.
     const later = (isLevel: boolean): void => void environment.clock.after(0, () => go(isLevel));
     if (member === environment.self) later(false);
     else fence.reconcile(member, partition, { kind: "fenced", records }, later);

@@ -49,8 +49,9 @@ export function takePage(
   const { environment, intake } = parts;
   const problem = problemOf(query, environment.identity.replicas);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
-  // Plan the page only after `intake` has admitted the request. A node that has just started may not know the bucket's
-  // kind before that.
+  // Plan the query only after `intake` has admitted it, because the plan depends on the bucket's kind. A node that has
+  // just started may have outdated bucket settings, and `intake` delays requests while it catches up with the other
+  // members.
   intake.takeValues(
     options,
     reply,

@@ -89,9 +89,9 @@ export interface Source<Candidate> {
   isRepeat?(candidate: Candidate): boolean;
   taken?(candidate: Candidate): void;
   /**
-   * If true, the page stops at the first candidate (an item that the owners have listed) which turns out to be deleted
-   * or expired, and asks the owners again from there. This is needed when the owners list only one item of each key,
-   * because that key may have other items which they have skipped.
+   * If true, the query stops at the first item that the owners have listed but that turns out to be deleted or expired,
+   * and asks the owners again from there. A list of keys needs this, because for it the owners send only one item of
+   * each key. If that item is dead, the key may still have live items, which the owners have skipped.
    */
   readonly stopsAtMiss?: boolean;
 }
@@ -102,8 +102,9 @@ export interface Source<Candidate> {
  */
 export interface Named<Candidate> {
   /**
-   * All items that may belong on the page, from where it has got to up to the boundary `cut`. The next request to the
-   * owners continues from there.
+   * The items that may belong on the client's page of results, in order. The list is complete from the position at
+   * which the owners were asked to begin up to `cut`, the position that all their responses have reached. The next
+   * request to the owners begins at `cut`.
    */
   readonly candidates: readonly Candidate[];
   readonly cut: Uint8Array;
@@ -111,14 +112,19 @@ export interface Named<Candidate> {
 }
 
 /**
- * Limits on how many items are read individually in parallel. A page starts with a few (`first`), which show how large
- * the items are, and so how many may be in memory at once.
+ * When the owners' responses to a range query or scan do not settle an item, for example because they differ, the item
+ * is read like a GET. These numbers decide how many such reads run in parallel:
+ *
+ * - `first`: the minimum, which is used while the items' size is unknown.
+ * - `max`: the most when their size is known, and that many still fit on the client's page.
+ * - `list`: the same as `max`, for a query that lists only keys.
+ * - `dead`: the most to which a long run of deleted or expired items raises the number.
  */
 const READS_AT_ONCE = { first: 16, list: 32, dead: 64, max: 256 };
 /**
- * A page ranks the members to choose which to ask, by their slowness and by how often they have listed items that
- * turned out not to exist or not to match. This is the weight of slowness. It is so large that a slow member is asked
- * after every responsive one, however many useless items that one has listed.
+ * A range query or scan ranks the members to choose which to ask, by their slowness and by how often they have listed
+ * items that turned out not to exist or not to match. This is the weight of slowness. It is so large that a slow member
+ * is asked after every responsive one, however many useless items the responsive one has listed.
  */
 const MISSES_OF_RANK = 1_000_000;
 /**
@@ -138,7 +144,10 @@ export class PageRead {
    */
   misses = 0;
   readonly #items: Item[] = [];
-  /** For each member, how often it has returned a batch of candidates of which none yielded an item. */
+  /**
+   * For each member, how often this query has read a batch of the items that the member listed, and found that all of
+   * them were deleted, expired or did not match. Members with a low count are asked first.
+   */
   readonly #missesOf = new Map<string, number>();
   /**
    * A random number below 1 for each member, which breaks ties when members are ranked. Different pages thus spread
@@ -146,7 +155,10 @@ export class PageRead {
    */
   readonly #lots = new Map<string, number>();
   readonly #bytesMax: number;
-  /** When less than this time is left, a page that has made progress is returned even if it is not full. */
+  /**
+   * When less than this time is left until the request's deadline, the page is returned to the client even if it is not
+   * full. That requires that some of the query's range has been read, so that the client's cursor advances.
+   */
   readonly #lateMs: number;
   #bytes = 0;
   #heldBytes = 0;
@@ -220,11 +232,12 @@ export class PageRead {
   }
 
   /**
-   * Sorts members in the order in which they should be asked: those that seem alive first, then by responsiveness, then
-   * by how few useless candidates they have returned for this page, with this node winning ties.
+   * Sorts members in the order in which this query should ask them: those that seem alive first, then by
+   * responsiveness, then by how rarely they have listed items that turned out to be deleted or not to match. This node
+   * wins ties.
    *
-   * A member that has missed many deletes keeps returning those items until it is repaired. Any quorum gives a correct
-   * result, so the page prefers one without that member (I1106).
+   * A member that has missed many deletes keeps listing the deleted items until it is repaired. Any quorum gives a
+   * correct result, so the query prefers a quorum without that member (I1106).
    */
   ranked(members: readonly string[]): string[] {
     return members.toSorted((a, b) => this.#rank(a) - this.#rank(b));
@@ -312,10 +325,12 @@ export class PageRead {
   }
 
   /**
-   * Goes through the `candidates`, the items that the owners have listed in one round of requests, and adds those to
-   * the page that belong on it, reading them where necessary. It stops early if the page is full, or if these owners
-   * seem out of date, so that others should be asked. `done` is told whether all candidates were processed. If a read
-   * fails, this method responds to the client itself.
+   * Fills the client's page from `candidates`, the items that a quorum of owners has just listed. Each item is read if
+   * necessary, and is added if it exists and matches the query.
+   *
+   * This stops early if the page is full. It also stops if a whole batch of reads has found nothing to add: the owners
+   * that listed those items have probably missed deletes, so other owners should be asked. `done` is told whether all
+   * candidates were processed. If a read fails, this method responds to the client itself.
    */
   take<Candidate extends { readonly position: Uint8Array }>(
     { candidates, cut, membersThatNamed }: Named<Candidate>,
@@ -344,9 +359,10 @@ export class PageRead {
           return done(false);
         }
         const first = candidates[at] as Candidate;
-        // If none of the items in this batch belongs on the page, the members that listed them may be out of date.
-        // Count that against them only if the batch needed reads: an item that could be ruled out without a read has
-        // cost nothing.
+        // `outcome` has the next few of the items that the owners have listed, with null for each that is deleted,
+        // expired or does not match. If all are null, the members that listed them may be out of date, and this query
+        // prefers other members from now on. That applies only if the items had to be read, because ruling an item out
+        // without a read costs nothing.
         const isMiss = outcome.value.every((item) => item === null) && source.known(first) === undefined;
         const asksOthers = isMiss && this.#countMiss(membersThatNamed(first.position));
         for (const item of outcome.value) {

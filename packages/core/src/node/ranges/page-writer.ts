@@ -141,8 +141,9 @@ export class PageWriter {
   }
 
   /**
-   * Completes the pages of all partitions that precede the position, and returns the partition whose page is filled
-   * next.
+   * An owner's response to a scan has a separate page of items for each requested partition, in ascending order. Given
+   * the `position` in the sorted index that the read has reached, this completes the pages of all earlier partitions,
+   * and returns the partition whose page is filled next.
    */
   #turnTo(position: Uint8Array): Part {
     const pages = this.#pages;

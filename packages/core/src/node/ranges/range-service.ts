@@ -92,8 +92,9 @@ export class RangeService {
 }
 
 /**
- * Whether the request can be served in its order. Its partitions must be ascending, and a reverse read is allowed only
- * for the items of a single key.
+ * Whether an owner can serve this request with a single pass over its sorted index. A scan may ask for several
+ * partitions at once, and must list them in ascending order. Reading backward is allowed only for the items of a single
+ * key.
  */
 function isInOrder({ kind, reverse, prefix, parts }: AskPage): boolean {
   if (reverse) return kind === "range" && sortStartOf(prefix) > 0 && parts.length === 1;

@@ -30,7 +30,10 @@ const SPARE_MAX = 1_024;
 export class Walk implements Source<PageEntry> {
   protected partitionsMax = PARTITIONS_AT_ONCE.max;
   #partitionsDone = 0;
-  /** The number of owners whose pages were merged into the current candidates. */
+  /**
+   * How many owners have listed the items of the partition that this query is processing now. An item on which they all
+   * agree is reported as read from that many replicas.
+   */
   #agreeing = 0;
 
   constructor(
@@ -149,8 +152,9 @@ export function agreedItem(
   const got = (): Got =>
     coordinator.gotOf(keyAt(primitives, identity.partitions, position), { body: state, digest }, agreeing);
   if (states.outline(state) === ONE_VALUE) return new Item(states, id, state, got);
-  // While clocks disagree, leave expiry to an individual read. Do that also for a register's expired value, which the
-  // read deletes.
+  // Normally this node's clock decides whether the item's values have expired. While the members' clocks disagree,
+  // return undefined instead, so that the key is read like a GET, which takes the disagreement into account. Do that
+  // also for a register whose value has expired, because the read deletes that value through consensus.
   if (membership.clockDoubt !== undefined) return undefined;
   if (states.liveCount(state, clock.wallMs()) === 0) return isRegister(id) ? undefined : null;
   return Item.of(states, id, got());

@@ -142,9 +142,10 @@ export class AssignmentDriver {
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
     const isMember = (name: string): boolean => memberTable.isMember(name);
-    // An assignment may name an owner whose join this node has not heard of. The next step of its change must then be
-    // confirmed by all members (`needsAll`), and not only by the old and new owners. Only if all members have the same
-    // membership events as this node is it certain that it has missed no join.
+    // A partition's assignment may name an owner that this node does not know. That owner may be gone, or this node may
+    // have missed its join. Only if all members have the same membership events as this node is a missed join ruled
+    // out. So all members must then confirm the next step in the partition's change of owners (`needsAll`), and not
+    // only the old and new owners.
     const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     return (partition) => {

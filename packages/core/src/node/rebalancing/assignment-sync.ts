@@ -21,7 +21,10 @@ import type { Transfers } from "./transfers.js";
  */
 const SYNC_DELAY_MS = 200;
 const SYNC_TIMEOUT_MS = 2_000;
-/** The pause before the next check, if all members with different assignments seem down. */
+/**
+ * This node fetches assignments from the members whose assignments differ from its own. If all of those members seem
+ * down, it waits this long before it looks again whether one is up.
+ */
 const SYNC_DOWN_MS = 2_000;
 
 type Answer = (message: Message) => void;
@@ -78,9 +81,10 @@ export class AssignmentSync {
   told(message: MessageOf<"owners">, answer: Answer): void {
     const { membership, table, transfers } = this.#options;
     const told = this.#decode(message.records);
-    // Assignments that the sender proposes as the next ones are only accepted if it has the same ring as this node.
-    // With an outdated ring, it may no longer be the member that leads the change of owners. The member that has taken
-    // over may already have asked this node which proposals it has, and would miss a later one.
+    // The sender leads a change of owners, and proposes the partitions' next assignments. Accept those proposals only
+    // if the sender has the same ring as this node. A sender with an outdated ring may have been replaced as the
+    // leader. The new leader may already have asked this node for its proposals, and would not learn of one that is
+    // stored now.
     const isHeeded = message.proposed !== undefined && message.ring === membership.memberTable.ring.version;
     const proposed = (isHeeded ? this.#decode(message.proposed) : []).filter(
       ({ partition, assignment }) => assignment.epoch === table.record(partition).epoch + 1,
@@ -157,7 +161,8 @@ export class AssignmentSync {
   /** Asks a member for the assignments that differ, and stores the newer ones. */
   *#fetch(name: string, digest: bigint): Task {
     const { peers, table } = this.#options;
-    // Moves the member to the end, so that all others are asked before it is asked again.
+    // Members are asked for their assignments in the order of the map `#differing`. Move this member to the end of the
+    // map, so that all others are asked before it is asked again.
     this.#differing.delete(name);
     this.#differing.set(name, digest);
     const reply = yield* ask(peers, name, { kind: "owners-sync", digests: table.blockDigests() }, SYNC_TIMEOUT_MS);

@@ -28,7 +28,10 @@ export interface Checkpoint extends TransferId {
 }
 
 export class Checkpoints {
-  /** The checkpoints, by partition and then by the member from which the data is copied. */
+  /**
+   * The saved progress of each transfer (its *checkpoint*), from which the transfer continues after a failure or a
+   * restart. The maps are keyed by partition, and then by the member from which the data is copied.
+   */
   readonly #known = new Map<number, Map<string, Checkpoint>>();
 
   constructor(

@@ -79,7 +79,8 @@ export class CopyCheck {
   }
 
   /**
-   * Returns the copies that the owner has on disk: those that it confirms, and those that it is then sent and stores.
+   * `copies` are this node's records of keys that it does not own, and wants to delete. Asks one of the keys' owners
+   * which of these states it has, and sends it the others. Returns the copies that the owner has on disk afterwards.
    */
   *#offer(owner: string, partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
     const { budget } = this.#options;
@@ -94,8 +95,9 @@ export class CopyCheck {
   }
 
   /**
-   * Returns for each copy whether the owner has the same state on disk, or undefined if the owner has not responded
-   * with that.
+   * `copies` are this node's records of keys that it does not own. Asks one of the keys' owners, and returns for each
+   * copy whether that owner has the same state on disk. Returns undefined if the owner refuses the request or does not
+   * respond.
    */
   *#verify(owner: string, partition: number, copies: Copies): Task<readonly boolean[] | undefined> {
     const { peers, placements, fence } = this.#options;

@@ -44,7 +44,10 @@ export interface DepartureOptions {
 }
 
 export class Departure {
-  /** Whether this node has recorded its removal. It then expects to be refused by others. */
+  /**
+   * Whether this node has recorded its own removal from the cluster in the membership log. It then expects other
+   * members to refuse its connections.
+   */
   isRemoved = false;
   readonly #options: DepartureOptions;
   readonly #scope: Scope;
@@ -146,8 +149,9 @@ export class Departure {
         isKept = kept;
         if (kept) return;
         this.isRemoved = hints.isClosed = false;
-        // The disk has refused the removal, so this node is still a member. Its request to leave may have been
-        // cancelled during the write, so check the ring again.
+        // The disk has refused the membership event that removes this node from the cluster, so the node is still a
+        // member. The request to leave may have been cancelled while that event was being written, so check the ring
+        // again.
         this.ringChanged();
       },
     );
@@ -159,8 +163,9 @@ export class Departure {
   }
 
   /**
-   * Gossips this member's removal until all reachable members know of it. From `lateAtMs` on, one member that knows is
-   * enough.
+   * Gossips that this member has left the cluster, and waits until all reachable members know it. Once the monotonic
+   * clock has reached `lateAtMs`, it stops waiting for all of them: one member that knows is then enough, because that
+   * member will tell the others.
    */
   #announce(lateAtMs: number): Task {
     const { environment, membership } = this.#options;

@@ -32,7 +32,10 @@ export interface Progress {
   readonly epoch: number;
   /** Members that have the assignment on disk. */
   readonly seen: Set<number>;
-  /** New owners that have merged the partition. */
+  /**
+   * The instance ids of the assignment's new owners that have finished copying the partition's data from the old
+   * owners.
+   */
   readonly confirmed: Set<number>;
   /** When each new owner, by instance id, was last told to start fetching the partition from the old owners. */
   readonly begunAtMs: Map<number, number>;
@@ -72,14 +75,15 @@ export class ParticipantCalls {
   readonly #onEnded: (isNews: boolean) => void;
   readonly #progress = new Map<number, Progress>();
   /**
-   * The members to which a request is outstanding. They get no further one meanwhile: whatever else is due is sent when
-   * that request has ended.
+   * The members to which this node has sent assignments or proposals, and whose response is outstanding. They get no
+   * further message meanwhile. Any other assignments and proposals for them are sent when that request has ended.
    */
   readonly #asking = new Set<string>();
 
   /**
-   * `onEnded` is called whenever a request to a member has ended. Its argument says whether the next steps can be taken
-   * at once. It is false if the member did not respond, or has a different ring.
+   * `onEnded` is called whenever a request that sends assignments to a member has ended. Its argument says whether this
+   * node should check at once if the partitions' changes of owners can advance. It is false if the member did not
+   * respond, or has a different ring.
    */
   constructor(parts: ParticipantCallsParts, scope: Scope, onEnded: (isNews: boolean) => void) {
     this.#parts = parts;
@@ -143,8 +147,9 @@ export class ParticipantCalls {
   }
 
   /**
-   * Sends assignments and proposals to a member, and records its response. Returns whether that response lets this node
-   * take the next steps at once.
+   * Sends assignments and proposals to a member, and records its response. Returns whether this node should check at
+   * once if the partitions' changes of owners can advance. That is so if the member has responded, has the same ring,
+   * and knows no newer assignments.
    */
   *#ask(name: string, instance: number, told: readonly ToTell[]): Task<boolean> {
     const { environment, peers, memberTable, table } = this.#parts;

@@ -181,8 +181,9 @@ export class Sweeper {
       // changed since. So both are checked again while the key is locked for the removal.
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
-        // This node may delete its record without the owners' confirmation that they have it if the record is damaged,
-        // was deleted with its bucket, or is a tombstone that all replicas are about to remove.
+        // This node does not own the key, so it wants to delete its record. Normally the owners must first confirm that
+        // they have the same state. That is not needed if the record is damaged, was deleted with its bucket, or is a
+        // tombstone that all replicas are about to remove.
         const isWorthless = record === undefined || record.reaped === true;
         const isSpare = record?.digest === copy.digest && placements.of(copy.key.partition).epoch === spareIn;
         if ((isWorthless || isSpare) && this.#isUnneeded(copy)) return { remove: true };

@@ -12,8 +12,10 @@ export const syncedMetaName = "whole";
 export class SyncedPartitions {
   readonly #synced: Set<number>;
   /**
-   * The partitions that were complete in the backup from which this data directory was restored, and that this node is
-   * fetching from the other owners again. The set is empty unless the restore was done by release 0.2.0.
+   * When release 0.2.0 restored a data directory from a backup, it had the node fetch all partitions from their other
+   * owners again. This set has the partitions that were complete in that backup, and are not fetched again yet. The
+   * node still has its consensus votes for them. Later releases read this set from such a directory, but never add to
+   * it.
    */
   readonly #restored: Set<number>;
 

@@ -27,7 +27,10 @@ export class TransferQueue {
 
   constructor(private readonly scope: Scope) {}
 
-  /** Waits until `admit` lets the transfer run. It then counts as running until `remove` or `retry`. */
+  /**
+   * Queues a transfer, and waits until it may run, because only a few run at once. The method `admit` starts queued
+   * transfers. This one then occupies its place until the caller passes it to `remove`, or to `retry` after a failure.
+   */
   enter(transfer: Transfer): Task {
     return waitFor("other transfers", (resume) => void this.#waiting.set(transfer, resume));
   }

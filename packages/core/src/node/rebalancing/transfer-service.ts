@@ -1,7 +1,9 @@
 /**
- * The sending side of a transfer. It gives a node that merges a partition from this one pages of the index, and states
- * by their hashes. It also reports the amount of data in each partition, and confirms to a node that wants to delete
- * its copies that this node has them.
+ * The sending side of a transfer. A node that copies a partition from this node first asks for the hashes and digests
+ * in the store's index, page by page, and then for the states that it lacks. This class serves both requests.
+ *
+ * It also reports the amount of data in each partition, and tells a node that wants to delete its copies of keys
+ * whether this node has the same states.
  */
 import type { Scope } from "../../base/scope.js";
 import { all, run, wait, type Task } from "../../base/task.js";
@@ -43,8 +45,9 @@ export class TransferService {
   }
 
   /**
-   * Handles a request from another member. Only `weigh` runs in the scope, because it uses timers that must be
-   * cancelled when the node stops. The other requests end after a few reads.
+   * Handles a request from another member. A `weigh` request, which asks for the amount of data in each partition, uses
+   * timers. So its task runs in `#scope`, which cancels it when the node stops. The other requests end after a few
+   * reads, and need no cancelling.
    */
   handle(request: PartitionRequest | MessageOf<"weigh">, answer: (reply: Message) => void): void {
     if (request.kind !== "weigh") run(this.#fenced(request), answer);

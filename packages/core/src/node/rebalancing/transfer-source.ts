@@ -40,7 +40,10 @@ export interface TransferSourceParts {
 export interface TransferOptions {
   /** If this is set, the partition's deduplication records are copied too, after its states. */
   readonly journalCopies?: JournalCopies;
-  /** Called when a page of the source's index has been merged and is on disk, and `fromHash` has advanced past it. */
+  /**
+   * The source lists the hashes and digests of the partition's keys in pages. This is called when all keys of one such
+   * page have been compared, those that differ have been fetched and stored, and `fromHash` has advanced past the page.
+   */
   readonly onPage?: () => void;
   /** Called for each key's state that the transfer has fetched, once it is on this node's disk. */
   readonly onState?: () => void;
@@ -198,7 +201,11 @@ export class TransferSource {
   }
 }
 
-/** Waits until this node and a member that has refused it have exchanged their assignments of the partition. */
+/**
+ * Use this when `member` has refused a request about `partition` because it has another epoch of that partition's
+ * assignment than this node. Waits until the two nodes have exchanged their assignments, so that both have the newer
+ * one.
+ */
 export function reconcile(
   fence: Fence,
   member: string,

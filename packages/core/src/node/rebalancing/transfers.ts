@@ -42,7 +42,9 @@ interface Merge {
   /** The members from which this node has yet to fetch the whole partition, by name, each with its transfer. */
   readonly missing: Map<string, { readonly source: TransferSource; readonly scope: Scope }>;
   /**
-   * Woken when members were removed from `missing`, the set of members from which the partition must still be fetched.
+   * `missing` has the members from which the partition must still be fetched. This signal wakes the task that waits
+   * until none is left. It fires when a member's transfer has finished, or is no longer needed, for example because the
+   * member has left the cluster.
    */
   readonly fewerMissing: Signal;
   readonly sinceMs: number;
@@ -62,7 +64,10 @@ export interface TransfersOptions extends TransferSourceParts {
   readonly outbidding: Pick<Outbidding, "run">;
   /** Called when the assignments, or the number of partitions that this node still has to receive, may have changed. */
   readonly onProgress: () => void;
-  /** Called when this node has merged everything that the partition's assignment requires. */
+  /**
+   * Called when this node has finished copying a partition for a change of its owners, from all the old owners that it
+   * had to copy from.
+   */
   readonly onConfirmed: (partition: number) => void;
 }
 
@@ -164,8 +169,9 @@ export class Transfers {
     const { environment, table, synced } = this.#options;
     const record = table.record(partition);
     if (record.epoch !== epoch || record.phase !== COPYING) return false;
-    // `synced` has the partitions that this node has completely fetched. A node that was not an owner before did not
-    // have the partition there. So if it is there now, it was fetched for this assignment.
+    // The set `synced` has the partitions that this node has completely fetched, and loses a partition when the node
+    // stops owning it. So if this node is a new owner and the set has the partition, it was fetched for the change of
+    // owners with this `epoch`.
     const isNew = !record.from.includes(environment.self);
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
   }
@@ -189,9 +195,11 @@ export class Transfers {
     if (epoch > 0) this.#confirmed.set(partition, epoch);
     const forgotten = checkpoints.forgotten(partition);
 
-    // Store that this node has the whole partition. Only then is the member that leads the change of owners told,
-    // because that must still be true after a restart. When partitions are refilled after a loss of data (epoch 0),
-    // several share one such write.
+    // Record on disk that this node has the whole partition, before it tells the member that leads the change of
+    // owners. That member relies on the report, so this node must not forget it in a restart.
+    //
+    // An `epoch` of 0 means that the owners are not changing, and that this node has fetched the partition because it
+    // may have lost data. Several such partitions share one write.
     if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
       yield* wait<void>((done) => this.#writeSynced(forgotten, done));
     if (this.hasConfirmed(partition, epoch)) onConfirmed(partition);
@@ -202,8 +210,9 @@ export class Transfers {
    * A node that has lost data may also have forgotten its consensus votes in the partition. To make them harmless, it
    * has all other owners promise a new term, which ends the terms in which it may have voted (consensus/outbidding.ts).
    *
-   * That needs all other owners to be up, so it is done after the partition's data has been copied. If a new term was
-   * needed, the partition is then fetched once more, to get what was written in between.
+   * That needs all other owners to be up, so it is done after the partition's data has been copied. The partition is
+   * then fetched once more, to get what was written between that copy and the new term. The second fetch is skipped if
+   * no owner had ever promised a term, because there can then have been no votes.
    */
   *#voidLostVotes(merge: Merge): Task {
     const { environment, outbidding, checkpoints } = this.#options;
@@ -336,9 +345,9 @@ export class Transfers {
   }
 
   /**
-   * Stores the set of merged partitions, together with `more`, and retries if the disk is full. It uses callbacks and
-   * not a task, because tasks are cancelled when the node stops, and a stopping node must still record that it lacks a
-   * partition.
+   * Stores the set of partitions that this node has completely fetched, and retries if the disk is full. `more` are
+   * further metadata writes for the same batch. This uses callbacks and not a task, because tasks are cancelled when
+   * the node stops, and a stopping node must still record that it lacks a partition.
    */
   #writeSynced(more: readonly MetaWrite[] = [], done: () => void = () => {}): void {
     const { environment, storage, synced } = this.#options;

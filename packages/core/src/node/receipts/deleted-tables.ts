@@ -28,13 +28,14 @@ export interface DeletedTablesOptions {
 }
 
 /**
- * The most deleted tables of the same name that a retry searches. A limit is needed because a test suite may recreate
- * one table hundreds of times in ten minutes.
+ * A DynamoDB table may be deleted and created again between a write and its retry. So the retry looks for its first
+ * attempt in recently deleted tables of the same name, but in at most this many. Tables count as recent for as long as
+ * a write can be retried, about ten minutes, and a test suite may recreate one table hundreds of times in that period.
  */
 const PREDECESSORS_MAX = 16;
 /**
- * The fraction of a request's remaining time that the search of deleted tables may take. The write itself needs the
- * rest.
+ * A retried DynamoDB write first looks for its earlier attempt in deleted tables that had the same name as its table.
+ * That search may take this fraction of the request's remaining time. The write itself needs the rest.
  */
 const SHARE_OF_TIME = 1 / 4;
 
@@ -44,8 +45,9 @@ export class DeletedTables {
   constructor(private readonly options: DeletedTablesOptions) {}
 
   /**
-   * Checks a retried write before it runs. `reply` gets a failure if an earlier attempt has run in a deleted table of
-   * the same name.
+   * Checks a retried DynamoDB write before it runs. Its table may have been deleted and created again since an earlier
+   * attempt ran. `reply` gets a failure in that case, because the write was meant for the old table, and must not be
+   * applied a second time, in the new one.
    */
   search(request: Request, name: OperationName, reply: Reply<unknown>): void {
     const { environment, buckets } = this.options;
@@ -69,8 +71,8 @@ export class DeletedTables {
   }
 
   /**
-   * Asks the key's owners that seem alive for the deduplication records in `question`, and tells `done` whether any of
-   * them has one.
+   * Sends the request `question`, which names a key and a write's idempotency key, to those of the key's owners that
+   * seem alive. Tells `done` whether any of them has a deduplication record of that write.
    */
   #ask(question: FindReceipts, untilMs: number, done: (isFound: boolean) => void): void {
     const { environment, peers, membership, placements, receiptService } = this.options;

@@ -54,8 +54,9 @@ export interface Searched {
    */
   readonly isComplete: boolean;
   /**
-   * Set if the search is incomplete, and fewer owners have responded to it than to the preceding read. A retry that
-   * demands a strict quorum must then fail with this error, unless its receipt was found.
+   * A retried write first reads its key, and then asks the key's owners for the receipt of an earlier attempt. This is
+   * set if their responses cannot rule out such an attempt, and fewer owners have responded than to the read. A retry
+   * that demands a strict quorum must then fail with this error, unless its receipt was found.
    */
   readonly failure?: Outcome<never> | undefined;
 }
@@ -89,7 +90,7 @@ export class DotSearch {
 
   /**
    * The operation ids under which an earlier attempt may have left its deduplication record. Shortly after an upgrade
-   * from release 0.2, they include the id that this release gave the write.
+   * from release 0.2, they include the different id that release 0.2 gave the same write.
    */
   idsOf(operation: Named): Uint8Array[] {
     const alias = this.#aliasOf(operation);
@@ -163,7 +164,9 @@ export class DotSearch {
         change();
         endIfDue();
       });
-    // The second timer also ends the wait for this node's own search, because the local disk may hang too.
+    // Two timers limit the wait for the owners' responses. After `fallbackAfterMs`, the search settles for as many
+    // responses as the key's read has had (`reached`). After `waitMs`, it stops waiting for anyone, even for the search
+    // of this node's own journal, because the local disk may hang too.
     const timers = [after(limits.fallbackAfterMs, () => (isPatient = false)), after(waitMs, () => open.clear())];
     for (const name of Array.from(open)) {
       this.#ask(name, { kind: "find-receipts", id: key.id, of: "dot", ids }, waitMs, (reply) => {

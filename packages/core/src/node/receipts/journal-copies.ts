@@ -42,7 +42,10 @@ interface Sent {
    */
   after: number;
   changes: number;
-  /** Set while a copy to the member is in progress. It collects the callbacks of `send` calls that arrive meanwhile. */
+  /**
+   * Set while this node is sending the partition's deduplication records to the member. It collects the callbacks of
+   * further `send` calls for the same partition and member that arrive meanwhile.
+   */
   waiting: Done[] | undefined;
 }
 
@@ -109,8 +112,11 @@ export class JournalCopies {
   }
 
   /**
-   * Adds an excerpt of another journal to this node's, and removes the duplicate versions that its records reveal.
-   * `done` gets false if the excerpt is malformed or could not be stored.
+   * Adds deduplication records from another node's journal (an *excerpt*) to this node's journal. `done` gets false if
+   * the excerpt is malformed or could not be stored.
+   *
+   * A retry that did not find its first attempt has created a second version of the same write. A new record may show
+   * that a key here has such a duplicate, so the keys of the new records are checked, and their duplicates removed.
    */
   add(partition: number, excerpt: Excerpt, done: Done): void {
     const { journal, secondDots } = this.#options;
@@ -145,9 +151,9 @@ export class JournalCopies {
     for (;;) {
       const changes = journal.dot.changesIn(partition);
       const excerpt = yield* wait<Excerpt>((done) => readExcerpt(journal, partition, sent.after, done));
-      // A *horizon* is the time up to which a node may have lost deduplication records. It is sent along, and the
-      // receiver adopts it. The sender is a fallback, which never stores registers, so it sends only its horizon for
-      // eventually consistent keys (`dot`).
+      // This node is a fallback, and sends its deduplication records to the owner `to`. The message includes this
+      // node's *horizon*, the time up to which it may have lost such records, and the owner adopts that time. A
+      // fallback never stores registers, so it sends only its horizon for eventually consistent keys (`dot`).
       const horizons = excerpt.horizons.filter(({ of }) => of === "dot");
       yield* spend(budget, "hints", bytesOf(excerpt));
       const reply = yield* ask(peers, to, { kind: "store-excerpt", partition, ...excerpt, horizons }, TIMEOUT_MS);

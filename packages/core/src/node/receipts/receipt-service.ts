@@ -43,8 +43,9 @@ export class ReceiptService {
   }
 
   /**
-   * Like {@link find}, for a request from another member. Also remembers that this member has searched for the write,
-   * since it may be about to apply it.
+   * Responds to another `member` that asks for the deduplication records of a write, like {@link find}. That member may
+   * be about to apply the write, and may fail before it has replicated the result. So this node remembers the request,
+   * to know at a later retry of the write that an earlier attempt may have been applied.
    */
   findFor(member: string, question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
     if (question.of === "dot") this.searches.note(member, this.#options.placements.keyOf(question.id), question.ids);

@@ -1,14 +1,18 @@
 /**
- * The writes for which other members have lately asked this replica for deduplication records. A member asks directly
- * before it applies an update from HTTP. So if it fails before it has sent the new version, the other replicas still
- * know that it may have applied that update (decision 106).
+ * Remembers the writes for which other members have lately asked this replica for deduplication records. A member asks
+ * just before it applies a document's update that came over HTTP with an idempotency key. So if that member fails
+ * before it has sent the new version, the other replicas still know that it may have applied the update (decision 106).
+ *
+ * Updates over HTTP need this because their caller may not say whether a request is a first attempt or a retry.
  */
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 
 /**
- * How many searches are remembered for each member. Each member has its own ring buffer, so the last searches of a
- * member that has failed are not overwritten while it is down.
+ * A member asks the replicas for a write's deduplication records just before it applies the write. This is how many
+ * such requests a replica remembers for each asking member. The last ones of a member that has failed matter most,
+ * because they name writes that it may have applied but not replicated. Each member has its own ring buffer, so that
+ * those are not overwritten while it is down.
  */
 const SEARCHES_KEPT = 1_024;
 

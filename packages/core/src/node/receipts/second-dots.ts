@@ -36,8 +36,9 @@ export class SecondDots {
   }
 
   /**
-   * Returns a write's deduplication records as far as they are in memory, because the merge that needs them cannot wait
-   * for the disk. If there may be more on disk, the key is checked again afterwards.
+   * Returns those deduplication records of a write that are in memory. A merge of two states of the key uses them to
+   * drop the duplicate version that a retry has created, and cannot wait for the disk. If there may be more records on
+   * disk, they are read afterwards, and the key is checked for duplicate versions again.
    */
   receiptsAtHand(key: KeyId, id: Uint8Array): readonly PastOperation[] {
     return this.#options.journal.dot.atHand(key, id, () => this.#later(key)).flatMap((receipt) => decodePast(receipt));

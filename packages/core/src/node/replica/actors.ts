@@ -7,10 +7,13 @@
  * this node may not know all dots that it has created. All earlier actors are then *retired*: they create no more dots.
  * This needs no additional fsync.
  *
- * A whole cluster may also be started from copies of its data directories, and its members then cannot tell that they
- * are copies. Cross-cluster replication can later bring together the writes of a node and of its copy (its *twin*). So
- * every start but the first counts its births from a random number. It continues the lifetimes of earlier starts only
- * if some other member's process has been running since before this node stopped (I659).
+ * Someone may also start a second cluster from copies of all data directories. Its members cannot tell that they are
+ * copies, so a node and its copy (its *twin*) could create the same dots, which cross-cluster replication could later
+ * bring together. Two rules prevent that:
+ *
+ * - Every start but the first counts its births from a random number, so the new actors of twins differ.
+ * - A node uses the actors of its earlier starts only if it meets another member's process that has been running since
+ *   before the node stopped. In a copied cluster, all processes are new (I659).
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/bytes.js";
@@ -42,14 +45,17 @@ export interface BootRecord {
    */
   readonly key?: Uint8Array | undefined;
   /**
-   * The process ids of other members that this node heard from before its last clean stop. If one of them still runs
-   * after the restart, the cluster has not been copied as a whole.
+   * The other members' processes that this node heard from before its last clean stop, each by the random number with
+   * which a process identifies itself in its greetings. If this node meets one of them again after the restart, it is
+   * in the original cluster. In a second cluster that was started from copies of all data directories, every process
+   * would be new.
    */
   readonly witnesses?: readonly number[];
   /**
-   * Whether the data directory's secret `key` was only created at this start. Another copy of the directory then has a
-   * different key, so this node cannot verify the signature by which that copy would prove its later start. This field
-   * is not stored.
+   * Whether the data directory comes from a release that stored no secret `key`, so that the key was only created at
+   * this start. Normally a process that claims to be a later start of this node must sign its claim with that key. But
+   * an earlier copy of this directory has created a different key, so such a claim cannot be verified, and is believed.
+   * This field is not stored.
    */
   readonly isKeyNew?: boolean;
 }
@@ -86,7 +92,7 @@ export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRe
     boot: reader.u32(),
     clean: reader.u8() === 1,
     floor: { boot: reader.u32(), birth: reader.u48() },
-    // The records of older releases end before this field.
+    // A boot record that an older release has written ends before the list `unproven`, which is then empty.
     unproven: Array.from({ length: reader.remaining > 0 ? reader.u8() : 0 }, () => ({
       boot: reader.u32(),
       start: reader.u48(),
@@ -115,8 +121,10 @@ export function nextBoot(last: BootRecord | undefined, start: number, key?: Uint
 /** The largest `birth` of an actor. The field has 48 bits in records and dots. */
 const BIRTH_MAX = 2 ** 48 - 1;
 /**
- * Until the other members have confirmed that the data directory is not an old copy, the `birth` numbers of new actors
- * are counted from a random number above this one. So they differ from those of every other start.
+ * A new actor is identified by the number of the node's start and by a serial number, its `birth`. An old copy of the
+ * data directory may repeat the number of a start that has already happened. So until the other members have confirmed
+ * that the directory is no such copy, births are counted from a random number above `PROVISIONAL_FROM`, and so differ
+ * from those of that other start.
  */
 const PROVISIONAL_FROM = 2 ** 40;
 const PROVISIONAL_PLACES = 2 ** 47 - PROVISIONAL_FROM;
@@ -131,8 +139,9 @@ export function provisionalBirth(draw: number): number {
 }
 
 /**
- * Each actor that a node creates has a serial number, its `birth`. Returns the random number from which births are
- * counted once the data directory is known not to be an old copy. It is small, so that V8 can keep births as 31-bit
+ * Each new lifetime of a key gets a serial number, its `birth`. While the data directory may be an old copy, births are
+ * counted from a large random number, to differ from those that the original has used. Once that is ruled out, they are
+ * counted from the random number that this function returns. It is small, so that V8 can keep births as 31-bit
  * integers. `draw` is a random number from 0 to 1.
  */
 export function smallBirth(draw: number): number {
@@ -163,10 +172,15 @@ export class Actors {
   }
 
   /**
-   * Called at a start when the data directory may be an old copy, which would not know all dots that its actors have
-   * created. The actors of earlier starts then create no dots until two things are known: that the directory is not an
-   * old copy (`proven`), and that the cluster was not copied as a whole (`witnessed`). New actors get serial numbers
-   * (births) above `provisionalFrom`.
+   * Called at a start when the data directory may be a copy. The actors of earlier starts could then repeat dots that
+   * the original has created, so they create none until two cases are ruled out:
+   *
+   * - The directory is an old copy in the same cluster. Calling `proven` rules that out.
+   * - It is part of a second cluster that was started from copies of all directories. Calling `witnessed` rules that
+   *   out.
+   *
+   * New actors get serial numbers (births) above `provisionalFrom`, a large random number, so that they differ from the
+   * new actors of the original.
    */
   doubt(provisionalFrom: number): void {
     this.#provisionalFrom = provisionalFrom;
@@ -176,14 +190,16 @@ export class Actors {
 
   /**
    * Called when the other members have confirmed that they know no later start of this node, so the data directory is
-   * not an old copy. New actors no longer need large random serial numbers (births) to differ from those of a copy. If
-   * `from` is given, their births are counted from this smaller number.
+   * not an old copy. Until now, the serial numbers (births) of new actors were counted from a large random number, to
+   * differ from those of a copy. The caller may pass a small random number as `from`, from which births are then
+   * counted instead, because small integers are cheaper in V8.
    */
   proven(from: number | undefined): void {
     if (this.#provisionalFrom === undefined) return;
     this.#provisionalFrom = undefined;
-    // If all actors were retired during this start (`retireAll`), every serial number (birth) below the one reached
-    // then counts as retired. New actors must stay above it, so the count cannot restart from `from`.
+    // Restart the count of new actors' serial numbers (births) at the small number `from`, unless this node has lost
+    // records since it started. In that case `retireAll` has forbidden all actors with a birth below the count at that
+    // moment to create dots, and new actors with small births would fall under that ban.
     if (from !== undefined && (this.#floor.boot < this.boot || this.#floor.birth === 0)) this.#births = from;
   }
 
@@ -204,13 +220,20 @@ export class Actors {
     return { boot: this.boot, birth: this.#births + 1 };
   }
 
-  /** Returns the next lifetime that `isUnused` accepts. The ones before it are skipped. */
+  /**
+   * Returns a new lifetime for a key. `isUnused` must check that neither the key's state nor the write's context has
+   * dots of that lifetime already, as they may if another member has created a version in this node's name, by a bug or
+   * an attack. Lifetimes that fail the check are skipped.
+   */
   nextFor(isUnused: (lifetime: LifetimeMark) => boolean): LifetimeMark {
     while (!isUnused(this.next)) this.take();
     return this.next;
   }
 
-  /** Moves on to a new value of `next`. Must be called when a key has been given the lifetime `next`. */
+  /**
+   * Marks the lifetime that the getter `next` returns as used, so that `next` returns a new one from now on. Must be
+   * called whenever a key has been given that lifetime.
+   */
   take(): void {
     this.#births++;
     assert(this.#births <= BIRTH_MAX, "a lifetime has a number of its own");

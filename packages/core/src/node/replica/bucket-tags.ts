@@ -10,8 +10,9 @@ import { TAG_MAX, type MetaWrite, type ScanFilter, type Storage } from "../../po
 
 const PREFIX = "bucket-tag/";
 /**
- * The tag for keys whose bucket has no tag, because all tags are in use or the tag's metadata is damaged. Such keys
- * must be read to be counted.
+ * The store's index has a small number next to each key, its *tag*, which says which bucket the key is in. `NO_TAG` is
+ * stored instead if all numbers are in use. The index then does not tell the key's bucket, so counting keys by bucket
+ * has to read the record.
  */
 export const NO_TAG = 0;
 
@@ -24,11 +25,15 @@ export class BucketTags {
    */
   readonly #unproven = new Set<number>();
   /**
-   * The highest tag that was ever assigned. A tag whose stored mapping is damaged is not assigned again, because keys
-   * may still have it.
+   * The highest tag that was ever assigned. A *tag* is the small number that stands for a bucket in the store's index.
+   * If the stored record of which bucket a tag stands for is damaged, that tag is not assigned again, because keys may
+   * still have it.
    */
   #last = NO_TAG;
-  /** The tags of deleted buckets, which can be assigned again. Their stored mapping has an empty bucket name. */
+  /**
+   * The tags (the small numbers that stand for buckets in the store's index) whose buckets were deleted, and which can
+   * be given to other buckets. On disk, such a tag is stored with an empty bucket name.
+   */
   readonly #free: number[] = [];
 
   readonly #buckets: BucketNames;
@@ -52,7 +57,9 @@ export class BucketTags {
     );
   }
 
-  /** Returns the bucket that has this tag, or undefined if that is not known. */
+  /**
+   * Returns the bucket for which the small number `tag` stands in the store's index, or undefined if that is not known.
+   */
   bucketOf(tag: number): string | undefined {
     return this.#names.get(tag);
   }
@@ -74,12 +81,16 @@ export class BucketTags {
   }
 
   /**
-   * Frees the bucket's tag for use by another bucket. `isUnused` must confirm that no record has the tag, both now and
-   * when the release has reached the disk.
+   * Frees a deleted bucket's *tag*, the small number that the store's index keeps next to each of the bucket's records,
+   * so that another bucket can get it. `isUnused` must confirm that the store has no record with that number, both now
+   * and when the release has reached the disk.
    */
   release(bucket: string, storage: Storage, isUnused: () => boolean): void {
     const tag = this.#tags.get(bucket);
-    // If the tag's mapping is not on disk yet, a record with that tag may still be waiting for the disk too.
+    // `tag` is the number that stands for the bucket in the store's index. Do not free it while it is `#unproven`,
+    // which means that the metadata that names its bucket is not on disk yet. That metadata is written together with a
+    // record of the bucket, so such a record may be on its way to the disk, and would then seem to belong to another
+    // bucket.
     if (tag === undefined || this.#unproven.has(tag) || !isUnused()) return;
     this.#unproven.add(tag);
     const name = PREFIX + tag;
@@ -102,8 +113,9 @@ export class BucketTags {
 
   /**
    * Returns a filter for a scan of the keys that begin with `prefix`. If the prefix contains a whole bucket name and
-   * its slash, the filter skips the records of other buckets. Records with an unknown tag pass it, so the caller must
-   * still check each key.
+   * its slash, the filter skips the records of other buckets. It judges by a record's *tag*, the small number that
+   * stands for its bucket in the store's index. A record passes if its tag stands for no known bucket, for example
+   * because all numbers were in use, so the caller must still check each key.
    */
   filterFor(prefix: Uint8Array): ScanFilter {
     const slash = prefix.indexOf(SLASH);
@@ -126,7 +138,10 @@ export class BucketTags {
     return { name, value: seal(this.primitives, name, room.slice(0, size)) };
   }
 
-  /** Called when the tag's mapping to its bucket has reached the disk. */
+  /**
+   * Called when the metadata that says which bucket the number `tag` stands for in the store's index has reached the
+   * disk. Later writes to that bucket need not include this metadata any more.
+   */
   proven(tag: number): void {
     this.#unproven.delete(tag);
   }

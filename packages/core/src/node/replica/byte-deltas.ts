@@ -21,9 +21,12 @@ const BLOCKS_MAX = 2 ** 19;
  */
 const NEAR = 48;
 /**
- * The elements of a list resemble each other, so the search may keep matching the target with the wrong elements of the
- * base. After every `STRETCHES_UNCHECKED` matches, it therefore looks up this many of the next bytes in the index, and
- * corrects its offset.
+ * A binary delta describes a new byte string by ranges that it copies from another one, the *base*. The encoder often
+ * finds the next range by assuming the same distance between the two strings' offsets as for the last range. In a list
+ * of similar elements, it can thus keep copying short ranges from the wrong elements.
+ *
+ * So after every `STRETCHES_UNCHECKED` ranges, it looks up the next `AHEAD` bytes of the new string in a hash table of
+ * the base's contents, and corrects that distance by the first match.
  */
 const AHEAD = 256;
 const STRETCHES_UNCHECKED = 16;
@@ -42,9 +45,10 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
   for (let at = 0; at + BLOCK <= target.length;) {
     const found = finder.find(words, at, at + shift, at - done);
     if (found < 0) {
-      // The bytes at `at` were not found in the base, so move on. The step grows with the distance from the last match,
-      // to get through new data quickly. It is always odd, so that the search still reaches offsets that line up with
-      // the blocks of the base that are in the hash table.
+      // The bytes of `target` at `at` were not found in `base`, the byte string that the delta copies from, so move on.
+      // The step grows with the distance from the last match, to get through new data quickly. `finder` has indexed
+      // `base` only at multiples of 16 bytes or more, so the step is always odd: an even one might never line up with
+      // those offsets.
       at += 1 + 2 * ((at - done) >>> 9);
       continue;
     }
@@ -69,7 +73,10 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
 
 class Finder {
   readonly words: DataView;
-  /** Maps the hash of a block to the block's offset in the base, or to -1 if several blocks have that hash. */
+  /**
+   * A hash table of the *base*, the byte string that a delta copies from. It maps the hash of a piece of `BLOCK` bytes
+   * to that piece's offset in the base, or to -1 if several pieces have that hash.
+   */
   readonly #index: Int32Array;
 
   constructor(base: Uint8Array) {
@@ -141,9 +148,10 @@ function hashAt(words: DataView, at: number): number {
 }
 
 /**
- * Describes a byte string as a sequence of pieces. `ends[i]` is where piece `i` ends in the string. `starts[i]` is
- * where its bytes begin: an offset in the base or, if negative, the complement (`~`) of an offset in the buffer that
- * holds the deltas.
+ * A decoded binary delta: it describes a byte string as a sequence of pieces, each either copied from another string
+ * (the *base*) or given literally. `ends[i]` is where piece `i` ends in the described string. `starts[i]` is where its
+ * bytes come from: an offset in the base or, if negative, the complement (`~`) of the offset of its literal bytes in
+ * the buffer that holds the encoded deltas.
  */
 interface Pieces {
   readonly ends: number[];
@@ -151,9 +159,9 @@ interface Pieces {
 }
 
 /**
- * Applies the deltas, which are slices of `memory`, to `base` one after the other. The deltas are first combined in
- * pairs into a single one, so that the bytes are copied only once. If they were made for a different base, the result
- * is wrong, but nothing is thrown.
+ * Rebuilds a byte string by applying binary diffs from {@link writeDelta} to `base`, one after the other. All `deltas`
+ * must be slices of the one buffer `memory`. They are first combined in pairs into a single diff, so that the bytes are
+ * copied only once. If they were made for a different base, the result is wrong, but nothing is thrown.
  */
 export function applyDeltas(base: Uint8Array, deltas: readonly Uint8Array[], memory: Uint8Array): Uint8Array {
   const joined = (from: number, end: number): Pieces => {

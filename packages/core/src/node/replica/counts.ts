@@ -4,13 +4,22 @@
  */
 
 /**
- * What is counted for each bucket. `records` is the number of all records. The others count the records with the
- * property of that name, as `traits` in ordering/due-entries.ts defines them.
+ * The kinds of records that are counted for each bucket:
+ *
+ * - `records`: all records.
+ * - `dead`: those in which a read finds no value, because it is deleted or expired.
+ * - `conflict`: those with several concurrent values.
+ * - `disputed`: those with several concurrent values, or with a value that is concurrent with a delete.
+ * - `hidden`: items of DynamoDB tables whose values are hidden by a newer, concurrent delete.
+ * - `stale`: those that contain an expired value which can be removed from them.
  */
 export type Counted = "records" | "dead" | "conflict" | "disputed" | "hidden" | "stale";
 
 export class Counts {
-  /** The counts of each bucket. A bucket is removed from the map when all its counts are 0. */
+  /**
+   * For each bucket, how many records it has in this partition, in total and of each special kind, such as tombstones.
+   * A bucket is removed from the map when all its numbers are 0.
+   */
   readonly buckets = new Map<string, Record<Counted, number>>();
 
   add(bucket: string, what: Counted, by: number): void {

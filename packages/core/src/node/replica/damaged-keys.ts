@@ -1,6 +1,9 @@
 /**
- * Remembers the keys whose records were found damaged, so that each damage is reported once. A scan reports damage only
- * when it ends, and by then the record may have been rewritten. So a key is remembered even after its repair.
+ * Remembers the keys whose records were found damaged, so that each damage is reported once.
+ *
+ * A key is remembered even after its repair, because a scan reports the damage that it has seen only when it ends. By
+ * then a read may have reported the same damage, and the record may have been rewritten. The scan's report would
+ * otherwise look like new damage.
  */
 
 /** The most damaged keys that are remembered. Beyond that all are forgotten, so some may be reported twice. */
@@ -9,8 +12,8 @@ const NOT_YET = Number.POSITIVE_INFINITY;
 
 export class DamagedKeys {
   /**
-   * For each key whose record was found damaged, by hash, when that record was rewritten, as a value of the logical
-   * clock `now`. `NOT_YET` if it is still damaged.
+   * The keys whose records were found damaged, by hash. The value is `NOT_YET` while the record is still damaged. Once
+   * it is rewritten, the value is that repair's sequence number, from the counter `now`.
    */
   readonly #writtenAt = new Map<bigint, number>();
   /**
@@ -20,7 +23,8 @@ export class DamagedKeys {
   now = 0;
 
   /**
-   * Registers a damaged record. `began` is the value that `now` had at the start of the read or scan that found it.
+   * Registers a damaged record. `now` is a counter of the damaged records that were rewritten, and `began` is its value
+   * at the start of the read or scan that found this damage.
    *
    * Returns `new` if the damage must be reported, `known` if it was reported and the record is still damaged, and
    * `over` if it was reported and the record has been rewritten since.

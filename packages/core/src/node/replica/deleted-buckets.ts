@@ -15,8 +15,9 @@ export interface Deletions {
   /** The timestamp of the bucket's last deletion. Its versions with a timestamp up to this one are deleted. */
   deletedAt(bucket: string): Stamp;
   /**
-   * An upper bound on the timestamps of this key's versions that count as deleted because a bucket was deleted. Later
-   * versions are not affected by any such deletion.
+   * An upper bound on the timestamps of this key's versions that were deleted along with a bucket. Later versions are
+   * not affected. The deleted bucket is normally the key's own, but a key of the system bucket can also hold data about
+   * another bucket, and lose it when that one is deleted.
    */
   floorOf(id: Uint8Array): Stamp;
   /**
@@ -69,7 +70,8 @@ export class DeletedBuckets {
     if (floor === NO_STAMP) return body;
     if (this.deletions.isDropped(id)) return undefined;
     const isSystem = this.#names.of(id) === SYSTEM_BUCKET;
-    // A transaction's record is kept, because the transaction may also have written keys of other buckets.
+    // The deletion of a bucket also deletes the system bucket's data about it, but not a transaction's record, because
+    // the transaction may also have written keys of other buckets.
     if (isSystem && isRegister(id)) return body;
     const { siblings, vector } = this.states.decode(body);
     const left = siblings.filter((each) => valueStamp(each) > floor || (isSystem && !this.#isAboutDeleted(each)));

@@ -5,8 +5,9 @@
 import type { Clock } from "../../ports/clock.js";
 
 /**
- * The measured duration of the last operation is halved after each interval of this length. A disk that has recovered
- * may get no further operations. Its old measurement must then fade, or another node's slow disk would not stand out.
+ * The measured duration of the disk's last operation is halved after each interval of this length. Nodes compare these
+ * measurements to find a member with a slow disk. A disk that has recovered may get no further operations, so its old
+ * measurement must fade, or another node's slow disk would not stand out against it.
  */
 const HALF_LIFE_MS = 500;
 

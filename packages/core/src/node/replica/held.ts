@@ -49,7 +49,11 @@ export interface Change extends Omit<LocalRecord, "digest"> {
 
 export interface Discarding extends Replacing {
   readonly before: readonly Sibling[];
-  /** The last version that the discarding write has created. */
+  /**
+   * A `Discarding` describes a write that may have dropped conflicting values of a key, for example by resolving a
+   * conflict. This is the last version that the write has created. The dropped values are saved under its dot and
+   * timestamp.
+   */
   readonly by: Sibling;
 }
 
@@ -106,8 +110,8 @@ export interface Replacement {
   readonly body: Uint8Array;
   readonly lifetime: LifetimeMark | undefined;
   /**
-   * The deduplication records that `record` has and `body` lacks, which must go to the journal. They are valid only as
-   * long as `record` is.
+   * The deduplication records that are in the replaced `record` but not in the new state `body`, and so must go to the
+   * journal. They point into the bytes of `record`, and are valid only as long as those are.
    */
   readonly receipts: readonly Uint8Array[];
 }

@@ -24,7 +24,10 @@ export type PastKind = (typeof PAST_KINDS)[number];
 export interface PastOf {
   readonly kind: PastKind;
   readonly hash: bigint;
-  /** The keyed hash of the key's id, as 32 hex digits. */
+  /**
+   * A second hash of the key's id, keyed with the cluster's secret, as 32 hex digits. It tells the requested key from
+   * another key with the same `hash`.
+   */
   readonly check: string;
 }
 
@@ -44,7 +47,11 @@ export function historyRequest(states: States, { hash, id }: KeyId, kind: PastKi
   return bytes;
 }
 
-/** Decodes the made-up id that {@link historyRequest} creates. Returns undefined for the id of an ordinary key. */
+/**
+ * A member asks another for a key's overwritten or discarded values by reading a made-up key id
+ * ({@link historyRequest}), because older releases would not understand a new kind of message. This decodes such an id
+ * into the key and the kind of values that are wanted. Returns undefined for the id of an ordinary key.
+ */
 export function historyAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
   if (id.length !== SIZE || kindOfId(id) !== "plain") return undefined;
   const name = primitives.text.decode(id, 0, id.length);

@@ -14,10 +14,12 @@ export function treeDigest(record: LocalRecord): bigint {
 
 /**
  * Returns the small number (`mark`) that the store's index keeps for a record, so that keys can be counted without
- * being read. Counting only checks whether it is 0, which means a tombstone.
+ * being read. Counting only checks whether the number is 0, which means a tombstone.
  *
- * It is the number of the record's values. It is `MARK_MAX` if a value expires, if a value is concurrent with a delete,
- * or if the record is a register with a pending transaction or with changes that are not in its stream yet.
+ * Normally the number says how many values the record has. It is `MARK_MAX` where that alone would not describe the
+ * record: if a value expires, if a value is concurrent with a delete, or if the record is a register with a pending
+ * transaction or with changes that are not in its stream yet. Such a register thus counts as no tombstone even if it
+ * has no value.
  */
 export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
   return expiries.length > 0 || needsUpkeep === true || versions.length > valued

@@ -44,7 +44,10 @@ export class KeyCount {
     this.#pacing = new Pacing(options.clock, INDEX_PACE);
   }
 
-  /** Counts all partitions, and from then on those whose count may be wrong. */
+  /**
+   * Counts the keys in every partition once. From then on, it counts a partition's keys again whenever `recount` says
+   * that their number may be wrong.
+   */
   *run(partitions: number): Task {
     for (let partition = 0; partition < partitions; partition++) this.#due.add(partition);
     for (;;) {

@@ -19,9 +19,10 @@ import type { States } from "./states.js";
 
 const NO_ADDITIONS: readonly Addition[] = [];
 /**
- * Before a deduplication record moves from a key's state to the journal, a lookup checks whether it is already there.
- * Each lookup may read as many deduplication records as a large state has. So once the lookups for one change of a key
- * have returned this many, its remaining records are added unchecked.
+ * Before a deduplication record moves from a key's state to the journal, a lookup in the journal checks whether it is
+ * already there. One lookup can return many records, and a large state needs many lookups, so the work could grow
+ * quadratically. Once the lookups for one change of a key have returned this many records in total, the remaining
+ * records are added without a lookup.
  */
 const SEARCHED_MAX = 1_024;
 
@@ -33,8 +34,8 @@ export class LeavingReceipts {
   ) {}
 
   /**
-   * Returns the journal writes for a change on the fast path. The caller has read both states, and passes the receipts
-   * that the change removes.
+   * Returns the journal writes for a change of a key on the fast path. The caller has compared the key's old and new
+   * state, and passes the `receipts` that only the old one has.
    */
   ofPlain(key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
     return this.#add(this.journal.dot, key, receipts);
@@ -65,8 +66,9 @@ export class LeavingReceipts {
         ];
     if (receipts.length === 0) return NO_ADDITIONS;
     if (journal.records.hasRoom) return this.#addNew(volume, key, receipts);
-    // The disk is full, so the deleted table's deduplication records are not saved, and the journal only notes that
-    // some were lost. Deleting a table is how an operator frees space, so it must not need any.
+    // This record belongs to a deleted DynamoDB table. Its deduplication records should go to the journal, so that a
+    // retry does not repeat its write in a new table of the same name. But the disk is full, so the journal only notes
+    // that some were lost. Deleting a table is how an operator frees space, so it must not need any.
     journal.loseForSpace(volume);
     return NO_ADDITIONS;
   }
@@ -103,8 +105,9 @@ export class LeavingReceipts {
   }
 
   /**
-   * Like `#add`, but skips receipts that the journal already has in memory, because the same old state may arrive many
-   * times.
+   * Returns the writes that add these receipts to the journal, except for those that the journal already has in memory.
+   * Other nodes may send the same outdated state of a key many times, and each merge would otherwise add that state's
+   * receipts again.
    */
   #addNew(volume: Volume, key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
     let left = SEARCHED_MAX;

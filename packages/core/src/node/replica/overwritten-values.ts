@@ -51,7 +51,10 @@ const KIB = 1_024;
  * values are saved.
  */
 const PARTITIONS_MAX = limits.partitionsMax - 1;
-/** How often saved values are checked for their age. `REMOVE_AT_ONCE` limits how many are removed in one batch. */
+/**
+ * How often this node looks for saved copies of overwritten values that are too old to keep. `REMOVE_AT_ONCE` limits
+ * how many of them are removed in one batch.
+ */
 const REMOVE_EVERY_MS = 60_000;
 const REMOVE_AT_ONCE = 1_024;
 const NOTHING: readonly RecordWrite[] = [];
@@ -78,8 +81,9 @@ export class OverwrittenValues {
   readonly #scope: Scope;
   readonly #pacing: Pacing;
   /**
-   * The searches for discarded conflicting values that are running in a worker, each with the reads of the key's
-   * history that wait for its result.
+   * To find out which conflicting values a write has discarded, the document is compared before and after the write.
+   * For a large document, that runs in a worker. These are the running comparisons, each with the hash of its key, and
+   * with the reads of that key's history that wait for its result.
    */
   readonly #searches = new Set<{ readonly hash: bigint; readonly reads: (() => void)[] }>();
 
@@ -138,8 +142,11 @@ export class OverwrittenValues {
   }
 
   /**
-   * Like {@link keep}, but for a state with any number of versions. Saves the record `before` only if `after` lacks one
-   * of its unexpired values, and this node is responsible for saving that value.
+   * Returns the writes that save a copy of a key's record `before` in this node's history of overwritten values, so
+   * that a person can restore them. Unlike {@link keep}, this handles a state with any number of versions.
+   *
+   * The record is saved only if the new state `after` lacks one of its unexpired values, and this node accepted that
+   * value from the client, or acts for the member that did.
    */
   keepMissing(key: KeyId, before: LocalRecord, after: Uint8Array): readonly RecordWrite[] {
     const { states, environment, modeOf, placements } = this.#options;
@@ -153,8 +160,9 @@ export class OverwrittenValues {
   }
 
   /**
-   * Like {@link keep}, but saves the conflicting values that these writes have discarded. Large documents are searched
-   * for such values in a worker, and the result is then saved later, in a batch of its own.
+   * `discardings` describe writes of a key that may have dropped conflicting values. Returns the storage writes that
+   * save those values, so that a person can restore them. They belong in the batch that stores the key's new state. A
+   * large document is instead examined in a worker, and its dropped values are saved later, in a batch of their own.
    */
   keepDiscarded(key: KeyId, discardings: readonly Discarding[]): readonly RecordWrite[] {
     if (!this.#isOpen) return NOTHING;
@@ -330,8 +338,8 @@ export class OverwrittenValues {
   }
 
   /**
-   * Removes a batch of saved values that are older than `lwwHistoryMs`, or whose removal a full disk has refused.
-   * Returns how many it has removed.
+   * Removes a batch of this node's saved copies of overwritten values: those that are older than `lwwHistoryMs`, and
+   * those whose removal a full disk has refused before. Returns how many it has removed.
    */
   #removeOld(): number {
     const { clock, settings } = this.#options.environment;
@@ -347,8 +355,9 @@ export class OverwrittenValues {
   }
 
   /**
-   * Removes saved values from the disk that are already gone from the list in memory. If a full disk refuses that,
-   * `#removeOld` tries again, unless a new value has been saved under the same storage key by then.
+   * Deletes saved copies of overwritten values from the disk, after they were taken out of `#list`, which tracks all
+   * such copies in memory. If a full disk refuses that, `#removeOld` tries again, unless a new copy has been saved
+   * under the same storage key by then.
    */
   #removeForgotten(records: readonly RecordWrite[]): void {
     this.#options.storage.apply({ records }, (error) => error === "full" && this.#refused.push(...records));
@@ -356,8 +365,9 @@ export class OverwrittenValues {
 }
 
 /**
- * Copies the bytes of the versions, for use after the write has ended. They may point into a network buffer, which is
- * then reused.
+ * Returns a deep copy of `discarding`, which has a document's versions from before and after a write, so that a worker
+ * can still examine them when that write has ended. The original bytes may point into a network buffer, which is then
+ * reused.
  */
 function copied(discarding: Discarding): Discarding {
   const copy = <Version extends MergeVersion>(version: Version): Version => ({
@@ -378,8 +388,11 @@ function copied(discarding: Discarding): Discarding {
 
 /**
  * Returns the hash under which the saved copies of a key's overwritten values are stored: the key's hash with its
- * halves swapped. The store's index needs evenly spread hashes. The upper bits of a key's hash are its partition, and
- * are not evenly spread here, because this node saves values only for its own few partitions.
+ * halves swapped.
+ *
+ * All saved copies are in one extra partition of the store, and the store's index needs the hashes within a partition
+ * to be evenly spread. The upper bits of the keys' own hashes are not: they give the key's partition in the ring, and
+ * this node saves values only for the few partitions that it owns.
  */
 function storedHash(keyHash: bigint): bigint {
   return joined(low32(keyHash), high32(keyHash));

@@ -13,9 +13,15 @@ import { scanStep, STEP, type HashStep, type ScanPace, type Visited } from "./sc
  * that is due after the previous step.
  */
 export interface Steps<Step> {
-  /** Runs the next step of the scan, and returns its result. Returns undefined when the scan is finished. */
+  /**
+   * A background job scans this node's records or index entries in *steps*, each of which reads a limited number of
+   * them. This runs the next step, and returns its result. Returns undefined when the scan is finished.
+   */
   next(): Task<Step | undefined>;
-  /** Ends the scan early. It still takes the pause that is due after the last step. */
+  /**
+   * Call this to stop a background scan of records or index entries before it is finished. It takes the pause that is
+   * due for the last batch that was read, so that requests are served before the job begins further work.
+   */
   end(): Task;
 }
 
@@ -50,7 +56,8 @@ export class Pacing {
   ) {}
 
   /**
-   * Sleeps for `delayMs`, and resets the count of work since the last pause. `what` says what the job is waiting for.
+   * Pauses the background job that owns this object for `delayMs`, and resets the counts of the records and steps that
+   * its scans have read since their last pause. `what` tells operators what the job is waiting for.
    */
   *rest(delayMs: number, what: string | undefined): Task {
     yield* sleep(this.clock, delayMs, what);
@@ -91,9 +98,9 @@ export class Pacing {
   }
 
   /**
-   * Scans a range of the sorted index in ascending order. Afterwards, `isRead` is false if a part of the range could
-   * not be read. `skip` gets the last entry of each step, and may return a later position at which to continue, if the
-   * entries before that position are of no interest.
+   * Scans a range of the sorted index in ascending order, in *steps* that each read a limited number of entries.
+   * Afterwards, `isRead` is false if a part of the range could not be read. `skip` gets the last entry of each step,
+   * and may return a later position at which to continue, if the entries before that position are of no interest.
    */
   inOrder(
     whole: Span,
@@ -121,8 +128,9 @@ export class Pacing {
   }
 
   /**
-   * Makes a scan with pauses out of `read`, which runs one step. `read` reports the step's work, in records, by calling
-   * `count`.
+   * Builds a background scan from `read`, which reads the next batch of records or index entries (one *step*), and
+   * reports their number by calling `count`. Between two steps, the scan pauses if it has done enough work since its
+   * last pause, so that requests are served.
    */
   #stepsOf<Step>(read: (count: (records: number) => void) => Task<Step | undefined>): Steps<Step> {
     let work: number | undefined;

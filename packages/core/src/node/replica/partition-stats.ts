@@ -44,8 +44,9 @@ export interface CountedKey {
 }
 
 /**
- * Whether the record counts as a tombstone: it has no value and no unfinished work. Exactly these records have a `mark`
- * of 0 in the store's index.
+ * Whether a record counts as a tombstone. It must have no value. If it is a register, it must also have neither a
+ * transaction's intent nor changes that wait to be written to a stream. The store's index keeps a small number for each
+ * record (`mark`), which is 0 for exactly these records.
  */
 export function isTombstone({ valued, needsUpkeep }: StateOutline): boolean {
   return valued === 0 && needsUpkeep !== true;
@@ -57,7 +58,7 @@ export function isTombstone({ valued, needsUpkeep }: StateOutline): boolean {
  */
 const OWN_RECORDS = allCountedAs(SYSTEM_BUCKET);
 
-/** The counts of one partition that come from the store's index. */
+/** The numbers of records and tombstones in one partition, by bucket, as counted from the store's index. */
 class Tally extends Counts {
   /**
    * The number of items (records with a sort key) that are not tombstones, grouped by the first 16 bits of their
@@ -77,15 +78,22 @@ class Tally extends Counts {
   }
 }
 
-/** A count of a partition that is in progress. It scans the store's index in steps, in the order of the hashes. */
+/**
+ * The state of a running scan that counts one partition's records and tombstones. It reads the store's index in steps,
+ * in the order of the hashes.
+ */
 interface Counting {
-  /** The counts so far, which cover the records with a hash below `reached`. */
+  /**
+   * The numbers of records and tombstones that the running scan of the partition has found so far. They cover the keys
+   * with a hash below `reached`.
+   */
   readonly tally: Tally;
   reached: bigint;
   /**
-   * The keys that were written during the current step of the scan, by hash. They are counted from here, because the
-   * scan may have seen their old state. Of two keys with the same hash only the later change is kept, so a number may
-   * be off by one until the next count.
+   * The scan that counts a partition's records reads the store's index in steps. This map has the keys that were
+   * written during the current step, by hash, with undefined for a removed key. These keys are counted as the map shows
+   * them, because the scan may have seen their old state. Of two keys with the same hash only the later change is kept,
+   * so the partition's total may be off by one until it is counted again.
    */
   readonly changed: Map<bigint, CountedKey | undefined>;
 }
@@ -93,7 +101,10 @@ interface Counting {
 type Owned = (partition: number) => boolean;
 
 export class PartitionStats {
-  /** The counts of each partition whose first count has finished. */
+  /**
+   * For each partition, the numbers of its records and tombstones, by bucket. After the node's start, a background scan
+   * counts each partition. A partition is missing from this map until that scan has finished it.
+   */
   readonly #tallies = new Map<number, Tally>();
   readonly #counting = new Map<number, Counting>();
   /**
@@ -153,7 +164,10 @@ export class PartitionStats {
     this.#tallies.set(partition, tally);
   }
 
-  /** Updates the counts after a key's record has changed. `before` or `after` is undefined if there is no record. */
+  /**
+   * Updates the numbers of records and tombstones in the key's partition and bucket, after the key's record has
+   * changed. `before` or `after` is undefined if there is no record.
+   */
   changed({ partition, hash, id }: KeyId, before: StateOutline | undefined, after: StateOutline | undefined): void {
     if ((before && isTombstone(before)) === (after && isTombstone(after))) return;
     const bucket = this.#buckets.countedAs(id);
@@ -184,7 +198,8 @@ export class PartitionStats {
 
   /**
    * The number of live keys in each bucket. A bucket has a separate entry for each kind of key, under the name that
-   * `countedAs` gives. Items whose values are hidden by a concurrent delete are not counted.
+   * `countedAs` gives. In a DynamoDB table, unlike other buckets, a delete hides concurrent values if it is the newest
+   * version. An item that is hidden in that way is not counted.
    */
   liveByBucket(owned: Owned): Map<string, number> {
     const totals = this.#live(owned, false);
@@ -233,8 +248,8 @@ export class PartitionStats {
   }
 
   /**
-   * Whether garbage collection may have work in the partition: tombstones, expired records, or expired values in
-   * records that must otherwise stay.
+   * Whether garbage collection may have work in the partition: tombstones, expired records, or expired values whose
+   * bytes can be dropped from a record that is still needed, for example for its other siblings.
    */
   hasGarbage(partition: number): boolean {
     return this.deadIn(partition) > 0 || (this.ofEntries.partitions.get(partition)?.sum("stale") ?? 0) > 0;

@@ -72,8 +72,10 @@ export class RecentStates {
   replaced(hash: bigint, before: Uint8Array, after: Uint8Array): void {
     const { EXTENDED } = stateLayout.FORMAT;
     if (after[0] !== EXTENDED && before[0] !== EXTENDED) return;
-    // `before` can be cached as a delta only if `after` is cached too when it is replaced in turn, since the delta is
-    // useless without it. That is not certain if `after` has no change records, so `before` is then cached in full.
+    // The replaced state `before` can be cached as its binary difference from the new state `after`. It can then be
+    // restored only with `after` at hand, so `after` must be cached too when it is replaced. But a state without change
+    // records is not cached if its successor has none either. So if `after` has no change records, `before` is cached
+    // in full.
     const isWhole = before.length <= WHOLE_BYTES_MAX || after[0] !== EXTENDED;
     const kept = (isWhole ? undefined : this.#asDelta(hash, before, after)) ?? before;
     if (HEADER_BYTES + kept.length >= this.bytesMax) return;

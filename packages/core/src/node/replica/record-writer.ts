@@ -86,8 +86,9 @@ export class RecordWriter {
   readonly #encoder: RecordEncoder;
   readonly #tablePrefix: Uint8Array;
   /**
-   * Called when the tombstone of a register is stored and is not yet flagged `unlisted`, so that range queries and
-   * scans still have to visit it.
+   * Called when a register's tombstone is stored that is still in the sorted index, where range queries and scans have
+   * to read and skip it. The callback schedules the background work that takes it out of that index
+   * (ranges/chosen-tombstones.ts).
    */
   onTombstone: () => void = () => {};
   /**
@@ -173,12 +174,13 @@ export class RecordWriter {
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && hasSameFlags(before, change) && number === before.number) {
-      // The record is unchanged, but may not be on disk yet. Batches become durable in order, so even with a batch that
-      // lacks the record, `done` waits for the record's fsync.
+      // The record is unchanged, so it is not written again. But its earlier write may not be on disk yet. Batches
+      // become durable in order, so `done` waits for that fsync by waiting for the batch below.
       //
-      // A nearly full disk reserves some space for cluster metadata, which `meta` could use by default. But `meta` may
-      // contain hints, and there can be one for every key. So it gets the lower priority `tombstone`, which a filling
-      // disk refuses first.
+      // The batch also has `meta`, the metadata that the caller wants stored with the change. By default, metadata may
+      // use the space that a nearly full disk reserves for cluster metadata. But `meta` may contain hints, and there
+      // can be one for every key. So the batch may use only the reserve for tombstones, which a filling disk refuses
+      // sooner.
       const reserve = meta.some(({ value }) => value !== undefined) ? "tombstone" : undefined;
       storage.apply({ records: receipts.map(({ write }) => write), meta, reserve }, (error) => {
         for (const added of receipts) added.settle(error);
@@ -211,8 +213,9 @@ export class RecordWriter {
       isOnlyEmptied(change.state, states.vectorOf(before.body));
     const stored = sameBody || isEmptying ? done : this.#options.onChange(key, before?.body, body, digest, done);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
-    // Setting the flag `reaped` adds no data, and an expired value can only be removed after the flag is set. So this
-    // write gets the priority of a removal, which a full disk still accepts (I940).
+    // Garbage collection removes a tombstone or an expired record in two steps: each owner first rewrites the record
+    // with the flag `reaped`, which means "about to be removed", and then deletes it. The first step adds no data, and
+    // no space can be freed without it. So it gets the priority of a removal, which a full disk still accepts (I940).
     const isMark = sameBody && reaped === true && meta.length === 0;
     this.#apply(
       key,
@@ -308,8 +311,8 @@ export class RecordWriter {
 
   /**
    * Updates the partition's Merkle tree for a record that gets the new `digest`. Must be called before the record's
-   * batch is applied. A full disk may refuse the batch synchronously, and the tree is then discarded because it
-   * contains a change that did not happen. This update must not come after that.
+   * batch is passed to the store. A full disk may refuse the batch synchronously, and the node then discards the tree
+   * and builds it again. If this method ran after that refusal, it would add a change that never happened.
    */
   #tellTree(key: KeyId, held: Held, digest: bigint): void {
     const { trees } = this.#options;

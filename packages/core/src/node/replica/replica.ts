@@ -51,9 +51,9 @@ export class Replica {
   /** For each key that is being changed, by hash, the queue of further changes that wait for that change to end. */
   readonly #busy = new BusyKeys<Turn[]>();
   /**
-   * The changes of a key wait in a queue, and a loop in `#nextTurn` starts one after the other. This set has the queues
-   * for which that loop is in the middle of starting a change. A change that ends synchronously removes its queue from
-   * the set, which tells the loop to go on with the next change. That avoids recursion.
+   * The changes of a key wait in a queue, and a loop in `#nextTurn` starts one after the other. The loop puts the queue
+   * into this set while it calls a change. If the change ends during that call, the queue is taken out of the set. The
+   * loop sees that when the call returns, and starts the next change itself, which avoids recursion.
    */
   readonly #isPassing = new Set<Turn[]>();
   readonly #damaged = new DamagedKeys();
@@ -61,8 +61,9 @@ export class Replica {
   readonly #fast: FastMerge;
   readonly #writer: RecordWriter;
   /**
-   * The record writer for other classes. It lacks `keep` and `remove`, which may only be called by the change that is
-   * at the head of its key's queue.
+   * The record writer, for use by other classes. It lacks the methods `keep` and `remove`, which store and delete a
+   * key's record. Other classes must go through `modify` for that, which runs the changes of one key one after the
+   * other.
    */
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
   readonly recent: RecentStates;
@@ -199,8 +200,9 @@ export class Replica {
    * @param complete Whether `arrived` includes the states of all other owners. If so, a damaged record on this node no
    * longer counts as incomplete afterwards.
    * @param meta Gets the merged state. Returns metadata to write in the same batch, or undefined to refuse the state.
-   * @param link Set if the state comes from another site. If the merged state differs from both the stored and the
-   * arrived state, `mayGrow` can refuse it.
+   * @param link Set if the state comes from another site. A merge that combines versions of both states may exceed the
+   * limits on a state's size, such as the number of siblings. The caller's function `link.mayGrow` checks that, and
+   * returns false to refuse the state.
    */
   merge(
     key: KeyId,
@@ -281,8 +283,11 @@ export class Replica {
 
   /**
    * Returns the lifetime (the identity under which this node creates dots for the key) that the key has after a merge.
-   * Returns undefined if the lifetime is retired, or if `merged` contains dots of it that `mine` lacks: this node has
-   * then forgotten some of its own writes, and could create the same dot twice (I5).
+   * `mark` and `mine` are the key's lifetime and state on this node before the merge.
+   *
+   * Returns undefined if this node may have forgotten some of its own writes, and so could create the same dot twice
+   * (I5). That is so if `merged` contains dots of the lifetime that `mine` lacks, or if the lifetime may no longer be
+   * used, as after a crash.
    */
   lifetimeAfter(mark: LifetimeMark | undefined, mine: KeyState, merged: KeyState): LifetimeMark | undefined {
     const { actors } = this.#options;
@@ -307,9 +312,11 @@ export class Replica {
   }
 
   /**
-   * Reports a damaged record through `onDamage`, but only once, because each report makes this node stop using all its
-   * existing actors. If a scan has found the damage, the report has only the key's hash. When a read later finds the
-   * same damage, `onDoubtful` passes on the key's id, which the record's repair needs.
+   * Reports a damaged record through `onDamage`, once for each damage. The record may have held dots that this node has
+   * created, so a report makes the node stop using all its existing actors, which should not happen needlessly.
+   *
+   * If a scan has found the damage, the report has only the key's hash. When a read later finds the same damage,
+   * `onDoubtful` passes on the key's id, which the record's repair needs.
    */
   #foundDamage(key: KeyId, began = this.#damaged.now): void {
     const damage = this.#damaged.found(key.hash, began);
@@ -322,9 +329,10 @@ export class Replica {
   #nextTurn(hash: bigint): void {
     const waiting = this.#busy.get(hash);
     assert(waiting !== undefined, "changes of one key run one after the other");
-    // The loop below starts the key's queued changes. If the change that has just ended was started there and has ended
-    // synchronously, return to that loop, which goes on with the next change. Starting it from here would nest the
-    // calls, and thousands of queued changes would overflow the stack.
+    // A change of the key has just ended, and the loop below starts the next queued one. But the ended change may have
+    // run synchronously inside that same loop, in an outer call of this method. In that case just return, and let the
+    // outer loop go on. A new loop for each change would nest the calls, and thousands of queued changes would overflow
+    // the stack.
     if (this.#isPassing.size > 0 && this.#isPassing.delete(waiting)) return;
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       this.#isPassing.add(waiting);

@@ -12,8 +12,9 @@ export type Scan<T> = (visit: (each: T) => boolean, done: (result: Scanned) => v
 export const STEP = { records: 1_024, bytes: 1024 * 1024 };
 
 /**
- * Runs `scan` until it has visited the number of records or bytes that `most` allows. `done` gets the hash at which the
- * next step must begin, or undefined if the scan has reached its end.
+ * Runs one step of `scan`, which goes through records in the order of their key hashes. The step ends when it has
+ * visited the number of records or bytes that `most` allows. `done` gets the key hash at which the next step must
+ * begin, or undefined if the scan has reached its end.
  */
 export function scanStep<T extends Visited>(
   scan: Scan<T>,
@@ -52,7 +53,10 @@ export const INDEX_PACE: ScanPace = { records: 4_096, bytes: Infinity };
 
 export interface HashStep {
   readonly from: bigint;
-  /** The hash at which the next step begins; undefined in the last step. */
+  /**
+   * A background scan reads records in steps, in the order of their key hashes. This is the hash at which its next step
+   * begins, or undefined if this step was the last.
+   */
   readonly next: bigint | undefined;
   readonly damage: Scanned;
 }

@@ -33,7 +33,10 @@ export class SealedContexts {
     return this.#bytes.slice(at + LENGTH_AT + 1, at + LENGTH_AT + 1 + length);
   }
 
-  /** Caches the context, and evicts whichever context was in the key's slot. */
+  /**
+   * Caches the signed causal `context` of the key's state with this `digest`. The cache is a hash table with one entry
+   * in each slot, so this evicts any entry whose key hash selects the same slot.
+   */
   set(keyHash: bigint, digest: bigint, context: Uint8Array): void {
     if (context.length > CONTEXT_BYTES_MAX) return;
     if (this.#places < PLACES_MAX && ++this.#sealed > this.#places) this.#grow();
@@ -62,8 +65,10 @@ export class SealedContexts {
     this.#places *= 4;
     this.#bytes = new Uint8Array(this.#places * PLACE_BYTES);
     this.#view = new DataView(this.#bytes.buffer);
-    // A key's new slot has the same offset as its old one, in one of the four quarters of the new table. So the old
-    // table is copied into each quarter. No read looks for the key in the other three copies.
+    // The cache of signed contexts is a hash table whose slot is chosen by the low bits of the key's hash. So a key's
+    // new slot has the same offset as its old one, in one of the four quarters of the new table, and the old table is
+    // simply copied into each quarter. The three extra copies of an entry are harmless: each entry has its key's whole
+    // hash, so a lookup of another key does not match it.
     for (let at = 0; at < this.#bytes.length; at += before.length) this.#bytes.set(before, at);
   }
 }

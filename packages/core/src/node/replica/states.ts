@@ -97,8 +97,10 @@ export class States {
     readonly primitives: Primitives,
     readonly secret: Uint8Array,
     /**
-     * Looks up a write's deduplication records in the journal. Every merge uses them to drop the duplicate version of a
-     * retried write, so that a read does not return a duplicate that a repair would remove.
+     * Looks up a write's deduplication records in the journal. A retry that missed its first attempt creates a
+     * duplicate version, which every merge drops with the help of these records. That includes the merge of the
+     * replicas' responses to a read, so that a client is not shown a sibling that the replicas drop as soon as they
+     * merge the same states.
      */
     readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
     /**
@@ -157,10 +159,12 @@ export class States {
   join(key: KeyId, a: Parsed, b: Parsed, mode: ConflictMode): Parsed {
     if (isRegisterBody(a.body) && isRegisterBody(b.body)) return laterOf(a.body, b.body) === a.body ? a : b;
     const merged = merge(a.state, b.state, mode);
-    // A retried write may have got two dots, one in each state. If a later write has replaced one of the two versions,
-    // the duplicate must be dropped too. `gone` has the deduplication records of the versions that this merge drops, by
-    // which `normalize` finds such duplicates. This is the only chance, because replicas with equal states do not merge
-    // again.
+    // A retried write may have got two dots: one in the state `a`, and one in `b`. If a later write has replaced one of
+    // these two versions, the other is a duplicate of a replaced write, and must be dropped too. `normalize` recognizes
+    // it by the deduplication records of the versions that this merge drops (`gone`).
+    //
+    // That must happen now. Once all replicas have the merged state, they see no difference and do not merge again, so
+    // the duplicate would stay.
     const gone = merged.siblings.length < 2 ? [] : operationsLeaving([a.state, b.state], merged);
     const state = normalize(merged, mode, ({ id }) => {
       const journaled = this.receiptsOf(key, id);
@@ -257,7 +261,9 @@ export class States {
     const outline = this.outline(body);
     if (!outline.mayConflict) return outline;
     const state = decoded ?? this.decode(body);
-    // The bucket's name only affects how deletes are treated, so it is not decoded for a state without deletes.
+    // In a DynamoDB table, unlike other buckets, a delete that is the newest version hides concurrent values. A table
+    // is recognized by its bucket's name. The name is needed for nothing else, so it is not decoded for a state without
+    // deletes.
     const bucket = outline.valued === state.siblings.length ? "" : namesOf(this.primitives, id).bucket;
     const values = withSharedExpiry(valued(state), this.sharedFromMs());
     const shown = [...values, ...racedDeletes(bucket, state)];
@@ -342,8 +348,9 @@ export class States {
    * Verifies and decodes the causal context that a client has sent. Returns undefined if the token is malformed, was
    * altered, or belongs to another key.
    *
-   * Two tokens give the empty context: the empty token of a write without a context, and `CURRENT_CONTEXT`, for which
-   * the coordinator has yet to read the versions to replace.
+   * Two tokens give the empty context. One is the empty token of a write without a context. The other is
+   * `CURRENT_CONTEXT`, which a client sends to say "replace whatever the key has now": the coordinator has yet to read
+   * those versions.
    */
   openContext(key: KeyId, token: Uint8Array): CausalContext | undefined {
     if (token.length === 0 || isCurrentContext(token)) return EMPTY_CONTEXT;

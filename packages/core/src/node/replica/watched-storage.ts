@@ -77,9 +77,9 @@ export class WatchedStorage implements Storage {
   #isRecordingStart = false;
   #hasFailed = false;
   /**
-   * The signal `changed` wakes its waiting tasks just before a batch of data is applied. This is true during that
-   * moment. A metadata record that such a task then passes to {@link applyBeside} joins the batch, and shares its
-   * fsync.
+   * Just before a batch of data is applied, the signal `changed` synchronously wakes the task that raises this node's
+   * tick (boot/ticks.ts). This flag is true while that task runs. A metadata record that the task then passes to
+   * {@link applyBeside} joins the batch of data, and shares its fsync.
    */
   #isGathering = false;
   readonly #riders: Rider[] = [];
@@ -115,7 +115,10 @@ export class WatchedStorage implements Storage {
     return Math.max(this.#writeTimer.delayMs, this.#readTimer.delayMs);
   }
 
-  /** For how many milliseconds batches have waited without any progress; 0 if none is waiting. */
+  /**
+   * For how many milliseconds writes have been waiting for the disk without any of them becoming durable. It is 0 if no
+   * write is waiting.
+   */
   get stalledMs(): number {
     return this.#pending === 0 ? 0 : this.#clock.monotonicMs() - this.#progressMs;
   }
@@ -138,8 +141,8 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * Keeps the batch with the record of this node's start, which a full disk has refused. It is retried at each
-   * {@link look} and at each write.
+   * Keeps the batch with the record of this node's start, which a full disk has refused. The batch is retried at each
+   * later write, and whenever the node checks the disk for free space ({@link look}).
    */
   recordStartLater(batch: Batch): void {
     this.#startRecord = batch;
@@ -186,11 +189,12 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * Overwrites a small metadata record. If the caller is a task that `changed` has just woken, the record joins the
-   * batch that caused the wake-up.
+   * Overwrites a small metadata record, if possible without an fsync of its own. The signal `changed` wakes its
+   * listeners just before a batch of data is applied. If one of them calls this method, the record joins that batch.
    *
-   * Otherwise it is written by itself, with the priority `removal`, which a full disk still accepts. With a lower
-   * priority, a full disk would refuse the record, and with it the removals that share its fsync.
+   * Otherwise the record is written by itself, with the priority `removal`, which a full disk still accepts. The store
+   * may write several batches with one fsync, and refuses them together. So with a lower priority, this record could
+   * make a full disk refuse the removals that would free space.
    */
   applyBeside(record: MetaWrite, done: Rider["done"]): void {
     if (this.#isGathering) this.#riders.push({ record, done });
@@ -201,7 +205,8 @@ export class WatchedStorage implements Storage {
     if (this.#pending++ === 0) this.#progressMs = this.#clock.monotonicMs();
     let isSettled = false;
     let hasReturned = false;
-    // These are computed now, so that the callback does not keep the batch in memory until its fsync.
+    // Compute the batch's size and priority now, so that the completion callback below does not refer to `batch`, which
+    // would keep it in memory until its fsync.
     const bytes = bytesOfValues(batch);
     const isOrdinary = rankOf(batch) === "value";
     this.#pendingBytes += bytes;
@@ -212,7 +217,8 @@ export class WatchedStorage implements Storage {
       if (isTimed) this.#writeTimer.end(hasReturned);
       this.#pending--;
       this.#pendingBytes -= bytes;
-      // A batch that is refused synchronously has never reached the disk, so it does not count as progress.
+      // Note when the disk last completed a write, by which a hanging disk is detected (`stalledMs`). A batch that is
+      // refused synchronously has never reached the disk, so it does not count.
       if (error !== "full" || hasReturned) this.#progressMs = this.#clock.monotonicMs();
       if (isOrdinary) this.#refusesValues = error === "full";
       if (error === "failed") this.#failed();

@@ -258,7 +258,8 @@ export class Coordinator {
 
   /**
    * Builds a read's response from a state that the caller has already. Values that expire up to `expiredAtMs` count as
-   * expired, even if this node's clock has not reached that time.
+   * expired, even if this node's clock has not reached that time. A watch needs this when a member whose clock is
+   * slightly ahead has reported that the value expired at that time.
    */
   show(key: KeyId, held: Copy | undefined, counted: Counted, expiredAtMs: number): Got {
     const nowMs = Math.max(this.node.clock.wallMs(), expiredAtMs);
@@ -344,8 +345,9 @@ export class Coordinator {
   #remembering(command: PutCommand, reply: Reply<PutDone>): Reply<PutDone> | undefined {
     const { operation } = command;
     if (operation?.maybeRetry !== true || command.hops > 0) return reply;
-    // After a bucket's deletion, its idempotency keys may be used again. So the time of the last deletion is part of
-    // what is remembered (I1145).
+    // This node remembers recent idempotency keys in `#memory`, to refuse a different write that reuses one. But after
+    // a bucket's deletion, its idempotency keys may be used again. So each key is remembered together with the time of
+    // the bucket's last deletion, and a use from before the deletion does not match (I1145).
     const id = `${operation.id.join(".")} ${this.node.buckets.recentDeletionOf(command.id)}`;
     const { check, alias } = operation;
     const nowMs = this.node.clock.monotonicMs();

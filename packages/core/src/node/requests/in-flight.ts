@@ -1,7 +1,7 @@
 /**
- * Limits how many client requests a node works on at once (admission control, Dynamo §6.5). Reads and writes above the
- * limit wait in a queue, but only briefly. Refusing them at once would be slower for some, because a refused client
- * backs off for longer than the wait would take. All other requests are refused at once.
+ * Limits how many client requests a node works on at once (admission control, Dynamo §6.5). Reads and writes of a key
+ * that exceed the limit wait briefly in a queue. That is faster for them than a refusal, because a refused client backs
+ * off for longer than the wait would take. Other kinds of request that exceed the limit are refused at once.
  *
  * The limit rises while the node has spare CPU time, and falls while it is overloaded. Otherwise requests would delay
  * each other until their clients give up, and the work for them would be wasted. A node notices overload by its own
@@ -18,7 +18,8 @@ const CHECK_MS = 50;
 /** A timer that fires later than this shows that the event loop is overloaded. */
 const LATE_MS = 50;
 /**
- * The limit falls only after this many late timers in a row. A single late timer may just be a pause of the process.
+ * A periodic timer that fires late shows that the node is overloaded. The limit on concurrent requests falls only after
+ * this many late firings in a row, because a single one may just be a pause of the process.
  */
 const LATE_CHECKS = 3;
 /**
@@ -28,7 +29,7 @@ const LATE_CHECKS = 3;
 const RISE = 16;
 const FALL = 0.7;
 
-/** A read or write that waits in the queue. */
+/** A client's read or write that waits to start, because the node is at its limit on concurrent requests. */
 interface Waiting {
   readonly sinceMs: number;
   readonly begin: () => void;
@@ -40,7 +41,10 @@ export class InFlight {
   #limit: number;
   /** Whether a request has exceeded the limit on concurrent requests since that limit was last adjusted. */
   #isShort = false;
-  /** The queue of reads and writes above the limit, in the order of their arrival. */
+  /**
+   * The reads and writes that wait because the node is at its limit on concurrent requests, in the order of their
+   * arrival.
+   */
   readonly #waiting = new Set<Waiting>();
   #isAdmitting = false;
   #lateChecks = 0;
@@ -105,7 +109,7 @@ export class InFlight {
     if (answer !== undefined) begin(answer);
   }
 
-  /** Starts waiting requests, the oldest first, until the limit is reached again. */
+  /** Starts waiting requests, the oldest first, until the node is at its limit on concurrent requests again. */
   #admit(): void {
     // Guard against recursion. A request that ends synchronously calls this method again to start the next one, so a
     // long queue of such requests would overflow the stack.

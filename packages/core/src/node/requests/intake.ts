@@ -43,8 +43,8 @@ export interface IntakeOptions {
 
 /**
  * The memory that is set aside for each running request that reads many values, such as a range query, because their
- * real size is not known in advance. The amount allows for the first keys that such a request reads all having values
- * of the largest size.
+ * real size is not known in advance. Such a request begins with a small batch of keys, and learns the size of the
+ * values only from those. The amount is enough even if all values in that first batch have the largest allowed size.
  */
 const VALUES_READ_BYTES = 24 * 1024 * 1024;
 const TOO_MANY_BYTES = fail(
@@ -197,8 +197,9 @@ export class Intake {
   }
 
   /**
-   * The memory gauge that may refuse a read from this source. There is none for the node's own reads, nor for those of
-   * an embedding program, which manages its own memory.
+   * Returns the object that measures the process's memory, by which a large read is refused while the node is near its
+   * memory limit. Returns undefined for reads that are never refused for that reason: the node's own, and those of an
+   * embedding program, which manages its own memory.
    */
   #gaugeFor(via: RequestSource): MemoryGauge | undefined {
     return via === "node" || via === "embedded" ? undefined : this.#options.settings.memoryGauge;
@@ -227,8 +228,9 @@ export class Intake {
   }
 
   /**
-   * Starts a read of many values, such as a range. Their size shows only when they arrive, so a client's read waits while
-   * the node lacks the memory for the largest ones. `bytesOf` gives the size of the result.
+   * Starts a read of many values, such as a range query. The size of the values shows only when they arrive. So a
+   * client's read waits while the node's memory would not suffice if the running reads found values of the largest
+   * allowed size. `bytesOf` gives the size of the result.
    */
   takeValues<T>(
     { via, timeoutMs }: RequestOptions,
@@ -280,8 +282,9 @@ export class Intake {
   }
 
   /**
-   * The refusal for requests that are not about one key, or undefined. A member that has left the cluster refuses them
-   * too, because the other members would ignore what it asks them.
+   * Returns the error for a request that is not about one key, or undefined if it may run. Such a request is refused
+   * whenever this node serves no requests at all. It is also refused once this member has left the cluster, because the
+   * other members would ignore what it asks them.
    */
   refusal(): Outcome<never> | undefined {
     const { refusal, hasLeft } = this.#options;

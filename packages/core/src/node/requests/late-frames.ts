@@ -28,9 +28,12 @@ export interface LateFramesOptions {
 interface Confirmed {
   deletionsHeard: number;
   /**
-   * When this node, by its monotonic clock, last asked the client to repeat a request (`send-again`). The timeout of
-   * the client's next change or deletion of a bucket counts from this time. It is cleared then, so that each such
-   * request needs a new `send-again`.
+   * A request to change or delete a bucket may have been delayed in the network until its client has given up. So the
+   * node first responds `send-again`, and runs the request only if the client repeats it. This is the time of that
+   * response, on the node's monotonic clock.
+   *
+   * The repeated request cannot have been sent earlier, so its timeout is counted from this time. The field is cleared
+   * when that request is served, so that the next one needs a `send-again` of its own.
    */
   atMs: number | undefined;
 }
@@ -50,15 +53,20 @@ const CHANGING: ReadonlySet<Message["kind"]> = new Set([
 ] as const);
 
 /**
- * The refusal for a request that another member has forwarded. With the code `stopping`, that member asks the next
- * owner. It would pass `overloaded` on to its client.
+ * Just after this process was paused, it refuses writes, because they may have waited until their callers gave up. This
+ * is that refusal for a write that another member has forwarded. It has the code `stopping`, which makes that member
+ * ask the next owner. The code `overloaded` would be passed on to the client.
  */
 const ASK_ANOTHER = fail("stopping", WAITED_THROUGH_PAUSE.failure.detail);
 
 export class LateFrames {
   /**
-   * For each client connection, the client's last echo of a `send-again` response, which proves that its later frames
-   * were sent after that response. A connection's `Hangup` object serves as its identity.
+   * The node responds `send-again` to a request that may be too old to run. A client that is still waiting sends the
+   * fields of that response back, and repeats its request. All its later requests are then known to be newer than the
+   * response, and so newer than any deletion of a bucket that the node knew of by then.
+   *
+   * This map has the fields that were last sent back on each connection. A connection's `Hangup` object serves as its
+   * identity.
    */
   readonly #confirmed = new WeakMap<Hangup, Confirmed>();
 
@@ -85,10 +93,10 @@ export class LateFrames {
   /**
    * Responds `send-again` to a write that its client may have sent before its bucket was deleted, so that it runs only
    * if the client is still waiting and repeats it (I1144). Once a client has done that, the later requests on its
-   * connection are known to be newer than the deletion.
+   * connection are known to be newer than the deletion, and run at once.
    *
-   * A watch gets that response too, so that a browser page which edits a document has passed this step early. The
-   * page's last save is sent as it closes, and could not be repeated (I1490).
+   * A browser page sends its last save of a document as it closes, and could not repeat it (I1490). Such a page also
+   * watches the document. So a watch gets `send-again` too, which clears the connection long before that last save.
    */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
@@ -105,7 +113,9 @@ export class LateFrames {
   }
 
   /**
-   * Notes that a client has echoed a `send-again`. All further frames of its connection were sent after that response.
+   * The node responds `send-again` to a request that may be too old to run, and a client that is still waiting sends
+   * the fields of that response back. This method records them. They prove that the connection's further requests are
+   * newer than the response, so those need not be refused for an earlier deletion of their bucket.
    */
   confirm({ atMs, deletionsHeard }: Moment, { hangup }: Link): void {
     this.#confirmed.set(hangup, { atMs: atMs || undefined, deletionsHeard });
@@ -113,8 +123,11 @@ export class LateFrames {
 
   /**
    * Describes the client that waits for its change of a bucket's settings, with the deadline after which the change
-   * must not be made. The request's frame may have been delayed, so its timeout does not count from its arrival. It
-   * counts from this node's `send-again`, the response that made the client repeat the request.
+   * must not be made.
+   *
+   * The request may have been delayed in the network, so its timeout must not count from its arrival. Therefore this
+   * node has first responded `send-again`, which made the client repeat the request, and the timeout counts from that
+   * response. Only for an older client, which does not get `send-again`, does it count from the arrival.
    */
   requesterOf({ hangup }: Link, timeoutMs: number): Requester {
     const arrivedAtMs = this.options.clock.monotonicMs();

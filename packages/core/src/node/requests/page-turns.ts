@@ -32,7 +32,10 @@ export class PageTurns {
     return this.#waiting.length;
   }
 
-  /** Calls `begin` when the page may start, or refuses the page if it has waited for `leftMs`. */
+  /**
+   * Queues a request that collects a page of keys or values, because only a few of them may run at once. Calls `begin`
+   * when it may start, or refuses it if it is still queued after `leftMs`.
+   */
   take<T>(leftMs: number, answer: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this;
     const untilMs = clock.monotonicMs() + leftMs;

@@ -138,8 +138,9 @@ export class RegisterRequests {
   #nameOf({ operation: tag, ifAbsent }: RegisterPlan): OperationName {
     const { primitives, rng } = this.node;
     // `tag.check` is the client's checksum of the write, which detects an idempotency key that is reused for a
-    // different write. For compatibility with release 0.1, it does not include the condition `ifAbsent`. That is mixed
-    // in here, so that a conditional write differs from an unconditional one.
+    // different write. That checksum leaves out the condition `ifAbsent`, because it must stay the same as in release
+    // 0.1. So the condition is added to the checksum here, to make a conditional write differ from an unconditional
+    // one.
     if (tag !== undefined) return { id: primitives.hash64(tag.id), check: (low32(tag.check) ^ Number(ifAbsent)) >>> 0 };
     return { id: joined(rng.float() * 2 ** 32, rng.float() * 2 ** 32), check: DRAWN_BY_NODE };
   }

@@ -78,8 +78,10 @@ export class ReplicaService {
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
     // `complete` means that the state was merged from all other owners, so storing it repairs a damaged record here.
-    // That is not enough for a register: the damage may have destroyed a consensus vote of this node. A register has
-    // its own repair, which also ends the consensus rounds that may have counted that vote.
+    //
+    // That is not enough for a register, because the damage may have destroyed a consensus vote of this node. The
+    // proposal that it voted for may still be on its way to another owner, and be chosen later, although the merged
+    // state lacks it. So a register has its own repair, which also keeps such a proposal from being chosen.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>
       answer(fence.serves(key.partition, request) ? { kind: "stored", status } : fence.refusal(key.partition)),

@@ -10,8 +10,9 @@ import type { CallRecord, Request } from "../api/request.js";
 import type { LogParts } from "./collaborators.js";
 
 /**
- * The response to a request with `explain` waits for its trace for at most this fraction of the remaining time, so that
- * it arrives before the client gives up.
+ * A client can set the option `explain` to get a trace of its request in the response. The trace is complete only after
+ * the request's read repairs and hints, so the response waits for those. It waits for at most this fraction of the
+ * remaining time, so that it arrives before the client gives up.
  */
 const ANSWER_SHARE = 0.9;
 /** The log gets at most this many slow requests a second. The next line says how many were left out. */

@@ -83,7 +83,8 @@ export class Calls {
       deadlineMs: Math.max(1, Math.ceil(deadlineMs)),
       message,
     });
-    // If the connection broke while the request was sent, `lost` has already called `done`.
+    // The connection may have broken during the call of `send` above. The network has then called this class's method
+    // `lost`, which has already failed the request and called `done`.
     if (!this.#pending.has(requestId)) return 0;
     if (result === "taken") {
       if (TIMED.has(message.kind)) this.promptnessOf(callee.instance)?.asked(requestId);

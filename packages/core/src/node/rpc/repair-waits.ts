@@ -5,7 +5,10 @@
 
 import { assert } from "../../base/assert.js";
 
-/** The memory of a waiting request, in addition to the state that it contains. */
+/**
+ * A read or write that has responded to its client may go on waiting for the remaining owners, to repair them or to
+ * store hints. This is the estimated memory of such a request, in addition to the key's state that it keeps.
+ */
 const OVERHEAD_BYTES = 1_024;
 
 export class RepairWaits {
@@ -18,8 +21,9 @@ export class RepairWaits {
   }
 
   /**
-   * Reserves memory for a state of this size. Returns undefined if the limit is reached, otherwise a function that
-   * releases the memory and must be called once.
+   * Reserves memory for a read or write that has responded to its client, but keeps a state of this size in order to
+   * repair the remaining owners or to store hints for them. Returns undefined if all such requests together would
+   * exceed `bytesMax`. Otherwise returns a function that releases the memory, and must be called once.
    */
   enter(stateBytes: number): (() => void) | undefined {
     const bytes = stateBytes + OVERHEAD_BYTES;

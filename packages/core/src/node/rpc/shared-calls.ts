@@ -138,9 +138,10 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
    */
   #gathered: SharedCall<Answer, Item>[] = [];
   /**
-   * The state of the calls to each owner. Entries are never removed, to save memory: V8 keeps replacing the internal
-   * table of a `Map` that is filled and emptied repeatedly. Each old table refers to the next one, which keeps all
-   * their calls and requests alive until the next full garbage collection.
+   * The state of the calls to each owner. Entries are never removed, because removing them would cost more memory than
+   * it frees. V8 keeps replacing the internal table of a `Map` that is filled and emptied repeatedly, and each
+   * discarded table refers to the next. Once one of them is in the old generation of the heap, it keeps all later ones
+   * alive, with their calls and requests, until the next full garbage collection.
    */
   readonly #lines = new Map<OtherOwner, Line<Answer, Item>>();
   /**

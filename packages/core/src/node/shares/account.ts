@@ -7,15 +7,16 @@ import type { Pool } from "../api/shares.js";
 import { Lane } from "./lane.js";
 
 /**
- * A user may take only a fraction of a node's connections, or of its watches. This integer stands for all of them, and
- * each one that a user holds counts as this number divided by the limit that applies to it. A plain count would not do,
- * because connections on different ports have different limits. Integers, unlike floats, add up without rounding
- * errors.
+ * One user may take only a fraction of a node's connections, or of its watches. To track that fraction, this integer
+ * stands for 100%. For example, on a port that allows 1,000 connections, each connection counts as `WHOLE_POOL / 1000`.
+ * A plain count of connections would not do, because different ports allow different numbers. Integers, unlike floats,
+ * add up without rounding errors.
  */
 const WHOLE_POOL = 2 ** 40;
 /**
- * How long a user's account is kept after the last request, and how long a client is remembered after its last
- * connection has closed.
+ * How long a node keeps its record of a user's connections, watches and requests after that user's last activity. It is
+ * also how long the node remembers a client whose last connection has closed, because a known client may reconnect even
+ * if its user is slightly over the limit on connections.
  */
 const PRESENT_MS = 15_000;
 
@@ -63,8 +64,9 @@ export class Account {
 
   /**
    * Counts one more connection or watch (`pool` says which) against this user, and returns the function that releases
-   * it. `placesMax` is how many of them the node allows for all users together. Returns undefined if the user would
-   * then exceed a fair share of that number by more than `spare`.
+   * it. `placesMax` is how many of them the node allows for all users together, and one user may take the fraction
+   * `limits.userShare` of that number. Returns undefined if the user would exceed that share by more than `spare`
+   * connections or watches.
    */
   hold(pool: Pool, placesMax: number, spare: number): (() => void) | undefined {
     let part = Math.floor(WHOLE_POOL / placesMax);

@@ -26,8 +26,9 @@ export function workOfTransaction(operations: readonly Operation[]): Work {
 }
 
 /**
- * The work that a message counts as. Undefined for messages that are never queued, because they cost nearly nothing or,
- * like watches, are limited separately.
+ * A node queues each user's requests, and runs only a limited amount of them at once. This returns what a client's
+ * message counts as against that limit: its number of writes, its weight, and its bytes. Returns undefined for messages
+ * that skip the user's queue, because they cost nearly nothing or, like watches, are limited separately.
  */
 export function workOf(message: Message): Work | undefined {
   switch (message.kind) {

@@ -47,7 +47,10 @@ export class Lane {
   #wake: { readonly atMs: number; readonly cancel: () => void } | undefined;
   #isAdmitting = false;
 
-  /** `isAlone` tells whether this is the only user at this node, in which case more requests may run at once. */
+  /**
+   * Creates the queue for one user's reads or writes. `isAlone` tells whether no other user is active at this node. The
+   * queue then lets more of the user's requests run at once than it otherwise would.
+   */
   constructor(
     readonly clock: Clock,
     readonly isAlone: () => boolean,
@@ -57,7 +60,10 @@ export class Lane {
     return this.#waiting;
   }
 
-  /** Whether the lane has no requests and has regained its full rate, so that it could be replaced by a new lane. */
+  /**
+   * Whether this queue of a user's requests can be discarded without any effect. It must have no waiting or running
+   * request, and the user's earlier writes must no longer count against the limit on writes per second.
+   */
   get isIdle(): boolean {
     return this.#running === 0 && this.#waiting.size === 0 && this.#spentUntilMs <= this.clock.monotonicMs();
   }
@@ -98,8 +104,10 @@ export class Lane {
   }
 
   /**
-   * The earliest time at which the rate limit lets the request begin. A request that costs more than a whole burst
-   * begins when a whole burst is available, and later requests wait for the remainder of its cost.
+   * The earliest time at which the user's limit on writes per second lets the request begin. A request uses up `costMs`
+   * of time, such as 100 ms for one write at 10 writes per second, and an idle user can save up at most `BURST_MS`. A
+   * request that costs more than that begins when the full `BURST_MS` is saved up, and later requests wait for the
+   * remainder of its cost.
    */
   #dueAtMs({ costMs }: Turn): number {
     return costMs === 0 ? -Infinity : this.#spentUntilMs - Math.max(0, BURST_MS - costMs);
@@ -129,7 +137,8 @@ export class Lane {
   }
 
   #admit(): void {
-    // Guard against recursion: a request that completes synchronously calls `leave`, which calls this method again.
+    // Guard against recursion. Whenever a request ends, this method is called to start the next waiting ones. A request
+    // that the loop below starts may end synchronously, and so cause such a call.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

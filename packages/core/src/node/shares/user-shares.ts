@@ -49,7 +49,10 @@ interface Waiting extends Turn {
 export class UserShares implements Shares {
   readonly #environment: Pick<Environment, "clock" | "faults" | "settings">;
   readonly #log: ThrottledLog;
-  /** The users' accounts, by `Caller.name`. That name stays the same when a grant is renewed. */
+  /**
+   * For each user, the record of the connections and watches that the user has open at this node, and the queues of the
+   * user's requests. The key is `Caller.name`, which stays the same when a grant is renewed.
+   */
   readonly #accounts = new Map<string, Account>();
   readonly #waiting = new Set<Waiting>();
   readonly #refused = Object.fromEntries(
@@ -134,7 +137,10 @@ export class UserShares implements Shares {
     watches.watch(query, answered, over);
   }
 
-  /** Handles a client's notice that it has ended the watch with this cursor, and frees the watch's slot. */
+  /**
+   * Handles a client's notice that it has ended the watch with this cursor. The watch then stops counting against the
+   * limit on how many watches one user may have at once.
+   */
   unwatch(user: Caller, cursor: string): void {
     const held = this.#accounts.get(user.name)?.watches;
     const watch = held?.get(cursor);

@@ -170,8 +170,8 @@ function* loadFacts(options: FolderBootOptions, { boot, start, history }: Counte
 }
 
 /**
- * Loads the remaining metadata. The node can run without any of these records, so damage to them does not stop it from
- * starting.
+ * Loads the node's metadata other than its record of starts and its facts: hints, assignments, consensus promises and
+ * the like. The node can run without any of these records, so damage to them does not stop it from starting.
  */
 function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loaded> {
   const { storage, primitives, log, identity, hasLosses } = options;
@@ -186,8 +186,9 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   const checkpoints = yield* wait<Checkpoints>((done) => Checkpoints.load(primitives, storage, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
   // A node notes on disk to which members it has sent copies of keys, because those must be asked before a tombstone is
-  // removed. If the store has lost records, some of these notes may be among them, so the remaining ones are not
-  // loaded.
+  // removed. If the store has lost records, the notes that are left may be incomplete, and trusting them could overlook
+  // such a member. So none are loaded. Without notes, the node makes the safe assumption that any member may have
+  // copies.
   const notes = hasLosses
     ? new Map()
     : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));

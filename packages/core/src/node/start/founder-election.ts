@@ -1,8 +1,9 @@
 /**
- * Elects the node that bootstraps a cluster (its *founder*), among new nodes that all have the same list of seeds,
- * including themselves (decision 32). The founder is the node at the alphabetically first address. Before it
- * bootstraps, every other node must have confirmed that it is waiting with the same list of seeds, and that it reaches
- * this node at that address.
+ * Elects the node that bootstraps a cluster (the *founder*), among new nodes that all have the same list of seeds,
+ * including themselves (decision 32). The founder is the node at the alphabetically first address in the list.
+ *
+ * The founder bootstraps only after every other node has confirmed two things: that it is waiting with the same list of
+ * seeds, and that it reaches the founder at that first address.
  */
 import type { Address } from "../../ports/network.js";
 import type { Waiting } from "../../wire/messages.js";
@@ -13,9 +14,9 @@ import type { Waiting } from "../../wire/messages.js";
  */
 const FRESH_MS = 5_000;
 /**
- * How long a new node waits after its start before it may bootstrap a cluster. Before a restart, it may have told other
- * new nodes that it is waiting for one of them to do so. This wait outlasts the time for which they rely on such a
- * response.
+ * How long a node with an empty data directory waits after its start before it may bootstrap a cluster. An earlier
+ * process at the same address may have told another node "I am waiting for you to bootstrap", and that node relies on
+ * the promise for `FRESH_MS`. This wait is longer, so that the two do not both bootstrap a cluster.
  */
 const SETTLING_MS = 6_000;
 /**
@@ -63,8 +64,9 @@ export class FounderElection {
   }
 
   /**
-   * The addresses of the other nodes that are waiting for a cluster too. They must be asked again before their
-   * responses expire.
+   * The addresses of the other new nodes that are waiting for a cluster too. This node must keep sending them join
+   * requests. The election of the node that bootstraps the cluster counts only recent responses, because a node may
+   * have been restarted with different seeds since an older one.
    */
   get others(): readonly Address[] {
     return this.#waiting().map(([seed]) => seed);

@@ -73,8 +73,9 @@ export class Joining {
   }
 
   /**
-   * What this node responds when another new node asks it to be admitted. Undefined once this node is no longer waiting
-   * itself.
+   * This node's response to a join request from another new node: that it has no cluster yet either, and which seeds it
+   * has. Undefined once this node's own attempt to join has ended, because it was admitted, refused, or elected to
+   * bootstrap the cluster.
    */
   get answer(): Waiting | undefined {
     return this.#outcome === undefined ? this.#election.answer : undefined;

@@ -39,8 +39,8 @@ export class OwnCredentials {
   }
 
   /**
-   * Writes the members' shared key to disk, which must happen before this node takes part in the cluster. Returns false
-   * if that fails.
+   * Stores the shared key with which members authenticate to each other. It must be on disk before this node takes part
+   * in the cluster, or the node could not authenticate as a member after a restart. Returns false if the write fails.
    */
   *keep(key: Uint8Array | undefined): Task<boolean> {
     const options = this.#options;

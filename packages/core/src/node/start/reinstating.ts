@@ -78,13 +78,17 @@ function afterRefusal(primitives: Primitives, partitions: number): MetaWrite[] {
 }
 
 /**
- * The metadata writes that reinstate a data directory before anyone has refused it, as when all members are restored
+ * Returns the metadata writes by which an operator declares, before the node is started, that its data directory may be
+ * an old copy and should be used anyway (`kvorum reinstate`). This is for a cluster in which all members are restored
  * from disk snapshots.
  *
  * Members detect an old copy by *ticks*, a counter that each node advances as it writes, and that other members
- * remember. This deletes the ticks that it remembers of the others, so members that were all reinstated continue as
- * after a power failure (I1531). It also resets its own ticks, so that any remembered one is ahead of them. A member
- * that was not reinstated therefore makes this node merge every partition before it votes (I1532).
+ * remember. These writes delete the ticks that this node remembers of the others. So if all members are reinstated,
+ * none objects to another, and they continue as after a power failure (I1531).
+ *
+ * The writes also reset this node's own ticks. A member that was not reinstated still remembers a higher one, which
+ * shows this node that the others may have data that it lacks. The node then merges every partition from them before it
+ * votes (I1532).
  */
 function* withAllOthers({ primitives, storage }: Folder, lastBoot: number, counted: number): Task<MetaWrite[]> {
   const ticks = [0, lastBoot, counted].map((boot) => ({ boot, tick: 0 }));

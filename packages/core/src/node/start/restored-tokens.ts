@@ -21,7 +21,10 @@ export interface RestoredToken {
   readonly id?: string;
   /** The kind of token. `link` is the token with which another site connects to this one. */
   readonly kind: TokenRecord["kind"] | "link";
-  /** The command that revokes the token. */
+  /**
+   * The command line that revokes this access token. The restore has made the token valid again, so the operator must
+   * run this command if the token was revoked after the backup was taken.
+   */
   readonly revoke: string;
 }
 

@@ -38,8 +38,9 @@ import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
  */
 const BOOTS_BETWEEN = 1_000_000;
 /**
- * A restore adds this to the round of each partition's consensus promise. It is more than the number of terms that can
- * have begun between the backups of two members.
+ * A restore raises each partition's consensus promise by this many terms. The members' backups may be from different
+ * times, so another member's backup may hold votes from later terms, which must not outrank the writes of the restored
+ * cluster. This number is more than the terms that can have begun between two members' backups.
  */
 const TERMS_BETWEEN = 1_000;
 
@@ -49,7 +50,10 @@ export interface CopyOf {
   readonly cluster: string;
 }
 
-/** Reads the member's name and cluster from the identity record of the copy. Undefined if it is damaged. */
+/**
+ * Reads a member's name and cluster from `identity`, the identity record in a backup of its data directory. Returns
+ * undefined if that record is missing or damaged.
+ */
 export function copyOf(primitives: Primitives, identity: Uint8Array | undefined): CopyOf | undefined {
   const decoded = identityIn(primitives, identity);
   return decoded && { name: decoded.name, cluster: clusterIdText(decoded.clusterId) };
@@ -88,7 +92,8 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
     encodeIdentity(primitives, renamed),
     encodeBoot(primitives, later),
     encodeAddresses(primitives, { former, original: yield* originalMembers(folder, identity) }),
-    // The data directory may have been refused as a copy in the old cluster. That does not apply in the new one.
+    // If the members of the old cluster had found this data directory to be an old copy, it has a record that forbids
+    // starting from it. Delete that record, since it does not apply in the new cluster.
     { name: disownedMetaName, value: undefined },
     ...(yield* higherPromises(folder, identity, wallMs)),
     ...(yield* checkpointRemovals(folder)),
@@ -107,9 +112,10 @@ function* originalMembers({ primitives, storage }: Folder, identity: Identity): 
   return published.flatMap(({ instance, value }) => {
     const fact = decodeAddressFact(primitives, value);
     if (fact === undefined) return [];
-    // `restoredFrom` tells the original member from the restored one by their counts of starts: the restore has added
-    // `BOOTS_BETWEEN` to that count. Other members' backups may know of a few later starts of the original than this
-    // backup does, so put the boundary halfway between the two counts.
+    // The original member and its restored copy have the same instance, and are told apart by how often they have
+    // started: a restore adds `BOOTS_BETWEEN` to that number. A member with at least `restoredFrom` starts counts as
+    // restored. The original may have started a few more times than this backup knows, so the threshold is set halfway:
+    // at the known number of starts plus half of `BOOTS_BETWEEN`.
     return { instance, address: fact.address, restoredFrom: (fact.starts.at(-1)?.boot ?? 0) + BOOTS_BETWEEN / 2 };
   });
 }
@@ -162,8 +168,9 @@ function renamedIdentity(primitives: Primitives, identity: Identity, label: stri
   const bytes = room.subarray(0, size + 1);
   const clusterId = primitives.hash64(bytes, identity.clusterId) | 1n;
   const secret = new Uint8Array(identity.secret.length);
-  // Derive the new cluster's secret from the old secret and the label. A hash is only half as long as a secret, so two
-  // hashes are needed, which differ in the first byte of their input.
+  // A cluster has a secret with which it signs causal contexts. Derive the new cluster's secret from the old one and
+  // from `label`, a text that is the same for all members of one restore, so that they all get the same secret. A hash
+  // is only half as long as a secret, so two hashes are needed, which differ in the first byte of their input.
   for (let at = 0; at < secret.length;) {
     bytes[0] = at;
     const part = primitives.keyedHash(identity.secret, bytes);

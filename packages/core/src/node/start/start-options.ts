@@ -93,8 +93,10 @@ export interface StartOptions {
    * - `folder`: this data directory must not be used.
    * - `storage`: the disk has failed.
    * - `identity`: the cluster does not accept this member.
-   * - `copy`: another process runs as the same member, or was started later from a copy. `reinstate` makes the
-   *   directory usable again.
+   * - `copy`: another process runs as the same member, or was started later from a copy.
+   *
+   * The operator's command `kvorum reinstate` makes a directory usable again after `copy`, and after `folder` if the
+   * cause is that a part of the store was lost.
    */
   readonly onFatal: (kind: "config" | "folder" | "storage" | "identity" | "copy", reason: string) => void;
 }

@@ -90,8 +90,9 @@ export class Starter implements NetworkHandler {
     const marked = this.#withMarks(greeting, to);
     const proven: Hello = this.#access?.proofs?.greet(marked, to) ?? marked;
     // A node that connects to an address tells the other side which member it expects there (`sought`). On the wire,
-    // that name is appended to the handshake's credential field. So it is sent only if the other side does not rely on
-    // that field: if members authenticate by a challenge instead, or need not authenticate at all.
+    // that name is appended to the handshake's credential field, so a peer that checks this field would find a wrong
+    // credential. The name is therefore sent only if the field is not checked: if members need not authenticate, or do
+    // so by challenge and response, in which each proves that it has their shared key.
     const hasRoom = proven.challenge !== undefined || this.#access?.isRequired !== true;
     const sought = typeof to === "string" && hasRoom ? this.#node?.expectedAt(to) : undefined;
     return sought === undefined ? proven : { ...proven, sought };
@@ -108,13 +109,17 @@ export class Starter implements NetworkHandler {
   }
 
   challenge(hello: Hello): Hello | undefined {
-    // Send no challenge to a member whose release is too old. It could not decode one, but it can read the reason for
-    // the refusal that follows.
+    // A connecting member is normally sent a *challenge*, to which it must respond with a proof that it has the
+    // members' shared key. Send none to a member whose release is too old for this cluster. It could not decode the
+    // challenge, and so would never read the reason why its connection is then refused.
     if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
     const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
-    // Add to the handshake the data by which members recognize that a data directory is a copy. Leave it out for a peer
-    // that has this node's own instance ID, and so runs from a copy of this directory. That peer learns in another way
-    // that this node is running: its response to the challenge is refused.
+    // `answer` is this node's handshake, with a challenge by which the peer must prove that it is a member. Add to it
+    // the data by which members recognize that a data directory is a copy.
+    //
+    // Leave that data out for a peer that has this node's own instance ID, and so runs from a copy of this directory.
+    // That peer needs no such data: once it has sent its proof, its connection is refused with a reason that says that
+    // this node is running.
     return answer && (hello.instance === answer.instance ? answer : this.#withMarks(answer, hello));
   }
 
@@ -140,7 +145,7 @@ export class Starter implements NetworkHandler {
     this.#scope.stop();
   }
 
-  // ── NetworkHandler ──
+  // ── Events of the network: connections and messages (`NetworkHandler`) ──
 
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
     if (hello.role !== "client" && this.#options.storage.isStartUnrecorded) return STILL_STARTING;
@@ -272,7 +277,11 @@ export class Starter implements NetworkHandler {
     return outcome instanceof StartFailure ? outcome : asJoiner(options, instance, outcome);
   }
 
-  /** Creates the node. It takes over the network's connections once the caller of `onNode` has started listening. */
+  /**
+   * Creates the node, and passes it to the option `onNode`. The program that has supplied that callback opens its
+   * ports, and reports their addresses. Only then is the node started, and gets the network's events instead of this
+   * class.
+   */
   #begin(identity: Identity, known: Known): void {
     const { primitives, clock, rng, entropy, storage, network, log, faults, settings } = this.#options;
     this.#identity = identity;

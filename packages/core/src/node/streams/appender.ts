@@ -50,8 +50,9 @@ export class Appender {
   constructor(readonly pages: ShardPages) {}
 
   /**
-   * Whether this appender can be discarded. It has been unused for so long that it would have to look up the shard's
-   * end again anyway.
+   * Whether this appender of a stream's shard can be discarded. An appender looks up the shard's last page again
+   * whenever its previous look-up is older than `RENEW_AFTER_MS`. This one has been unused for longer than that, so a
+   * new appender would have to do the same look-up.
    */
   get isIdle(): boolean {
     return !this.#isBusy && this.#nowMs - this.#renewed.atMs > 2 * RENEW_AFTER_MS;

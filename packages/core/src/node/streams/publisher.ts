@@ -49,8 +49,8 @@ const QUEUED_BYTES = 256;
 export class Publisher {
   readonly #options: PublisherOptions;
   /**
-   * The changes that wait to be appended, keyed by their IDs. A change is queued only when all earlier changes of its
-   * key are queued or published, which keeps them in order (I479).
+   * The changes that wait to be appended to the stream's shard, keyed by their IDs. A change is queued only when all
+   * earlier changes of its key are queued or already in the shard, which keeps them in order (I479).
    */
   readonly #queue = new Map<string, Queued>();
   #queueBytes = 0;
@@ -149,10 +149,12 @@ export class Publisher {
       if (!reply.isDone) return yield* this.#search(floor, reply.length);
       this.#known = { length: reply.length, atMs: this.#nowMs };
       this.#finish(batch);
-      // The shard's number of pages is known now. Some changes could not be sent because it was unknown when they were
-      // made, so that they have no `floor`: the page after which the appender looks for duplicates. Run a consensus
-      // round on each of their registers. That stores the number as their floor, and offers the outbox to this
-      // publisher again.
+      // A change can be sent to the shard only if it has a `floor`: a page number after which the appender looks for
+      // duplicates of the change. A change gets none if it is made while the shard's number of pages is unknown.
+      //
+      // The appender's response has just told this node that number. So run an operation that removes nothing on the
+      // outbox of each register with such a change. Like any operation on the register, it gives the waiting changes
+      // the known number as their floor, and offers them to this publisher again.
       const floorless = [...this.#floorless.values()];
       this.#floorless.clear();
       for (const id of floorless) this.#empty(id, NO_BALLOT, () => {});
@@ -167,14 +169,17 @@ export class Publisher {
   }
 
   /**
-   * Finds out which of the queued changes are already in the shard, by reading its pages above `floor`, up to and
-   * including `last`. This is needed when the appender cannot check for duplicates itself, because it remembers only
-   * the pages after `last`. Returns false if the pages could not be read.
+   * Finds out which of the queued changes are already in the stream's shard, by reading its pages from the number
+   * `floor` + 1 to `last`. The changes cannot be in earlier pages.
+   *
+   * Normally the shard's appender checks for duplicates. But to bound its memory, it remembers only the most recent
+   * pages, those after `last`. Returns false if the pages could not be read.
    */
   *#search(floor: number, last: number): Task<boolean> {
     const { pages } = this.#options;
-    // Search the pages only for the changes that are queued now. A change that is queued during the search could be in
-    // a page that the search has already read, and would wrongly count as absent from it.
+    // Search the stream's pages only for the changes that are queued now. A change that is queued later may be in the
+    // stream already, because an outbox keeps offering a change until it is removed there. Its page could be one that
+    // the search has passed, so it would wrongly count as absent.
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
     const found: Queued[] = [];
     const visit = ({ entries }: { readonly entries: readonly StreamChange[] }, number: number): boolean => {

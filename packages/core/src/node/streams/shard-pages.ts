@@ -85,9 +85,10 @@ export class ShardPages {
       }
       const next = bytes > count * SMALL_PAGE_BYTES ? 1 : Math.min(2 * count, PAGES_AT_ONCE_MAX);
       const goOn = (): void => this.walk(from + count * step, step, visit, done, next);
-      // Reads of pages may complete synchronously. So once the number of pages that are read at once stops growing,
-      // read the next ones from a timer. Otherwise reading many pages would overflow the stack, and hold up other
-      // requests.
+      // The number of pages that are read at once doubles while they are small, so that a long walk needs few round
+      // trips. Reads may complete synchronously, so calling `goOn` directly nests the calls. That is harmless for the
+      // few doublings. All other steps begin from a timer, or reading many pages would overflow the stack, and hold up
+      // other requests.
       if (next > count) goOn();
       else this.parts.environment.clock.after(0, goOn);
     });

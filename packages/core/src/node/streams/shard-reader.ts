@@ -60,9 +60,10 @@ export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<Stream
     if (!read.ok) return reply(read);
     if (read.value === undefined) return reply(ok(BEGINNING));
     const { start, length } = read.value;
-    // Begin the binary search with the oldest page instead of the middle one, and skip it for the end of the stream
-    // (Infinity). Most readers want either that end, or the whole stream, and one read settles the second case while no
-    // page has expired.
+    // Search for the first page that was written at or after `atMs`. Most readers want either the end of the stream or
+    // all of it. For the end, `atMs` is Infinity, and no binary search is needed. Otherwise the binary search tries the
+    // oldest page first, instead of the middle one. That single read is enough for a reader of the whole stream, unless
+    // that page has expired.
     bisect(atMs === Infinity ? length : start, length + 1, start + 1);
   });
 }

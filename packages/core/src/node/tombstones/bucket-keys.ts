@@ -26,7 +26,10 @@ export interface KeyWalk {
   readonly pacing: Pacing;
   readonly bucket: string;
   readonly kind: KeyKind;
-  /** Processes the ids of the keys that one step has found. The iteration ends early if it returns false. */
+  /**
+   * The iteration over a bucket's keys finds them in batches, and calls this with the ids of each batch. The iteration
+   * ends early if it returns false.
+   */
   readonly take: (ids: readonly Uint8Array[]) => Task<boolean | void>;
 }
 
@@ -60,8 +63,9 @@ function idIn(entry: Uint8Array): Uint8Array {
 }
 
 /**
- * Finds the bucket's keys by scanning the records, for when the sorted index cannot be read. The caller cannot wait for
- * that index to be built: on a full disk, the build needs the space that deleting the bucket frees.
+ * Finds a bucket's keys by scanning the records, for when the sorted index cannot be read. The job that removes a
+ * deleted bucket's records cannot wait for that index to be built: on a full disk, the build needs the space that this
+ * removal frees.
  */
 function* scanRecords(
   { environment, replica, stats }: BucketKeysParts,

@@ -37,7 +37,10 @@ const PACE = { records: 512, bytes: Infinity };
  * read.
  */
 const READS_AT_ONCE = 16;
-/** The pause before a sweep is repeated, after the disk has refused some of its removals. */
+/**
+ * The pause before this node tries again to remove the records of deleted buckets, after the disk has refused some of
+ * the removals.
+ */
 const RETRY_MS = 5_000;
 /**
  * If a full disk refuses to remove some records of a deleted bucket, they are retried after each of these pauses in
@@ -54,8 +57,8 @@ export class BucketSweeper {
   readonly #pacing: Pacing;
   #hasFailed = false;
   /**
-   * Whether the current sweep has skipped a damaged record. It is then not recorded as complete, so it is repeated
-   * after the next restart.
+   * Whether the running removal of deleted buckets' records has skipped a damaged record. The removal is then not
+   * stored as complete, so the buckets are scanned again after the next restart.
    */
   #hasDoubts = false;
   /**
@@ -140,10 +143,11 @@ export class BucketSweeper {
 
   /**
    * Returns a DELETE command for a key that has survived its bucket's deletion because it was written while a clock was
-   * far ahead. Its timestamp is then later than the deletion's, so it needs an ordinary tombstone.
+   * far ahead. Its timestamp is then later than the deletion's, so it needs an ordinary tombstone. Such a key is
+   * recognized by timestamps that are still in the future, which a write after the deletion would not have.
    *
-   * This is only done if the deletion's timestamp is close to this node's current time. Otherwise this node's own clock
-   * might be the wrong one.
+   * That test relies on this node's clock. So it is made only if the clock agrees with the timestamp of the deletion,
+   * which was just made. Otherwise this node's own clock might be the wrong one.
    */
   #deleteIfAhead(bucket: string, key: KeyId, body: Uint8Array): PutCommand[] {
     const { environment, deleted } = this.#options;

@@ -30,7 +30,7 @@ import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
 
 export interface FoundDead {
-  /** By partition, the records that may be removed now, as far as this node can tell. */
+  /** By partition, the tombstones and expired records that may be removed now, as far as this node can tell. */
   readonly due: Map<number, DeadRecord[]>;
   /**
    * By partition, the records that cannot be removed yet, but contain expired values whose bytes may be dropped to free
@@ -38,13 +38,14 @@ export interface FoundDead {
    */
   readonly stale: Map<number, DeadRecord[]>;
   /**
-   * The hashes of the records that were already added to `due` or `stale`. A record can have several entries in the
-   * sorted index, and must not be added once for each.
+   * The hashes of the records that this search for garbage has already collected, either to be removed (`due`) or only
+   * to lose the bytes of their expired values (`stale`). A record can have several entries in the sorted index, and
+   * must not be collected once for each.
    */
   readonly taken: Set<bigint>;
   /**
-   * The oldest dead record found that is not due yet, for the report to operators. `sinceMs` is when it was written and
-   * `dueMs` when it may be reaped, in milliseconds since the epoch.
+   * Of the tombstones and expired records that were found too recent to be removed, the oldest, for the report to
+   * operators. `sinceMs` is when it was written and `dueMs` when it may be reaped, in milliseconds since the epoch.
    */
   notYet: { readonly id: Uint8Array; readonly sinceMs: number; readonly dueMs: number } | undefined;
 }
@@ -87,8 +88,9 @@ export class DueRecords {
    */
   #rest = ALL_DUE;
   /**
-   * When the current pass over the dead records began. Entries that become due later are left to the next pass, so that
-   * a bucket with constant deletes cannot keep this one from ending.
+   * When the reaper began its current *pass*, one scan of the index entries of all tombstones and expired values.
+   * Records that become old enough for removal after this time are left to the next pass, so that a bucket with
+   * constant deletes cannot keep this pass from ending.
    */
   #untilMs = 0;
   readonly held: HeldRecords;
@@ -104,8 +106,9 @@ export class DueRecords {
   }
 
   /**
-   * Continues the pass over the index, and returns the next records that are due. `quotas` has the partitions that this
-   * node reaps now, each with the most records to read. The method counts these numbers down.
+   * Returns the next tombstones and expired values that are old enough to be removed. It reads their entries in the
+   * sorted index, from where the previous call stopped. `quotas` has the partitions that this node reaps now, each with
+   * the most records to read. The method counts these numbers down.
    */
   *find(quotas: Map<number, number>): Task<FoundDead> {
     const { storage, budget, time } = this.#options;
@@ -154,9 +157,10 @@ export class DueRecords {
     const doubtMs = membership.ageDoubtMs;
     if (lane === lanes.kept || !placements.isOwner(partition)) return false;
     if (lane === lanes.register) {
-      // An expired register is deleted by its partition's proposer. While the members' clocks leave the age of records
-      // in doubt (`doubtMs`), the proposer refuses to delete the record of a transaction. So such a record is skipped
-      // here, or the proposer would be asked in vain again and again.
+      // An expired register is deleted by its partition's proposer. But a register that is a transaction's record must
+      // stay for as long as the transaction can be retried. While a member's wrong clock may make it look older than it
+      // is (`doubtMs`), the proposer refuses to delete it. So such a register is skipped here, or the proposer would be
+      // asked in vain again and again.
       const isKept = doubtMs > 0 && isRecordId(environment.primitives, idInDue(entry));
       return atMs <= this.#untilMs && quotas.has(partition) && !isKept;
     }
@@ -233,9 +237,10 @@ export class DueRecords {
       // And in a linked bucket, any member may be receiving an older state from another site.
       needsAll: modeOf(id) === "lww" || linkHolds.isLinked(id),
       retries: possibleRetries(state),
-      // A register's tombstone may be removed only if every owner has it, and not if some have no record. If it is
-      // already flagged as about to be removed (`reaped`), that was checked before, and some owners may have removed
-      // theirs since.
+      // A register's tombstone may be removed only after every owner has stored it. Storing it makes an owner reject
+      // older proposals, so an owner without it could still accept a delayed one, and bring the value back. If the
+      // tombstone is already flagged as about to be removed (`reaped`), that was checked before, and some owners may
+      // have removed theirs since.
       mustBeHeld: isOfRegister && reaped !== true,
     });
     return true;

@@ -1,7 +1,8 @@
 /**
  * *Emptying* drops the bytes of an expired value from a record that must itself stay, for example for retries or for
- * its other siblings. This file decides which values may be emptied, by this node's clock and by the times that linked
- * sites have confirmed (I1165, I1166).
+ * its other siblings. This file decides which values may be emptied. A value must have expired by this node's clock,
+ * and also by the last clock reading that each linked site has reported. For an edit of a document, those sites' own
+ * edits up to that time must have arrived too, because they can extend its life (I1165, I1166).
  */
 import { limits } from "../../base/limits.js";
 import type { KeyId } from "../../base/key-id.js";

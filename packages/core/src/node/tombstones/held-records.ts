@@ -1,7 +1,8 @@
 /**
- * Keeps the reaper from wasting work on tombstones that links to other sites *hold*: they must stay, often for days,
- * until the other site has had them long enough (I661). Most of them are recognized by the times in their index
- * entries, without reading the record.
+ * Keeps the reaper from wasting work on tombstones that links to other sites *hold*, that is, keep from being removed.
+ * A tombstone must stay until the other site has had it for the link's `keepDeletes` period, which is often days
+ * (I661). A tombstone's index entry says when it was written, so most held ones are recognized without reading the
+ * record.
  *
  * If a pass of the reaper finds many held records in a bucket, the next passes skip that bucket, for a time in
  * proportion to the wasted work. The bucket is then said to *rest*.
@@ -21,16 +22,16 @@ import { reasons, type Waiting } from "./reap-report.js";
 const REST_MS = { entry: 5, read: 100 };
 
 /**
- * What one pass of the reaper has found in a linked bucket, and for how long later passes should therefore skip that
- * bucket.
+ * Tracks the work that the reaper has wasted in one linked bucket, on tombstones that must stay for another site.
+ * Looking again soon would find the same tombstones, so this also says for how long the reaper skips the bucket.
  */
 interface Visit {
   readonly links: readonly SiteLink[];
   readonly horizon: Horizon;
   /**
-   * Whether one of the bucket's links to other sites is limited to a key prefix. `horizon`, the time up to which
-   * tombstones may be removed, is that of the link that is furthest behind. With prefixes, that link may not replicate
-   * a given key, so the time must be computed for each key.
+   * Whether one of the bucket's links to other sites replicates only the keys with some prefix. The field `horizon`
+   * says up to which time tombstones may be removed, judging by the link that is furthest behind. If links have
+   * prefixes, a key might not be replicated by that link at all, so the time is computed for each key instead.
    */
   readonly hasPrefixes: boolean;
   readonly atMs: number;
@@ -59,8 +60,9 @@ export class HeldRecords {
    * to other sites kept it from removing their tombstones in an earlier pass.
    *
    * Most passes cover only the partitions of which this node is the first owner. `isOverAll` is true for the occasional
-   * one that covers all its partitions. Only such a pass ends the skipping of a bucket, or the bucket might be skipped
-   * in every one of them.
+   * full pass, which covers all its partitions. Only a full pass ends the skipping of a bucket. If an ordinary pass
+   * could, it might find the same tombstones and have the bucket skipped again, so that no full pass ever reached the
+   * bucket.
    */
   beginPass(isOverAll: boolean): void {
     const { clock, settings } = this.environment;
@@ -78,8 +80,9 @@ export class HeldRecords {
   }
 
   /**
-   * Whether a link to another site still holds this dead record, judged from its index entry alone, so that the record
-   * need not be read. `sinceMs` is when it was written, and `dueMs` when it could otherwise be reaped.
+   * Whether a tombstone or an expired record must not be reaped yet because of a link to another site. This is judged
+   * from its index entry alone, so that the record need not be read. `sinceMs` is when it was written, and `dueMs` when
+   * it could be reaped without links.
    */
   isHeld(id: Uint8Array, sinceMs: number, dueMs: number): boolean {
     const visit = this.#visitOf(id);
@@ -87,20 +90,20 @@ export class HeldRecords {
     const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
     if (horizon === undefined) return false;
     const { link, writtenMs, otherMs } = horizon;
-    // The link still needs a record that was written after `writtenMs`, because the other site has not had it for long
-    // enough. That does not apply to a timestamp in the future, which comes from a wrong clock and does not tell when
-    // the record was written.
+    // A tombstone must stay until the other site has had it for the link's `keepDeletes` period. `writtenMs` is that
+    // site's last reported time minus this period, so a record that was written later is too recent. That does not
+    // apply to a timestamp in the future, which comes from a wrong clock and does not tell when the record was written.
     const isRecent = sinceMs > writtenMs && sinceMs <= this.environment.clock.wallMs() + limits.clockSkewMaxMs;
     return (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, link, "entry");
   }
 
   /**
-   * Records that a dead record cannot be reaped yet because `link` holds it. This extends the time for which its bucket
-   * is skipped, and may make it the oldest record in the report to operators. Returns false if the bucket is not
-   * linked.
+   * Records that a tombstone or an expired record cannot be reaped yet, because the site at the other end of `link` has
+   * not had it for long enough. This extends the time for which the reaper skips its bucket, and may make it the oldest
+   * record in the report to operators. Returns false if the bucket is not linked.
    *
-   * `link` is undefined if another owner has objected to the removal. That can happen because a link releases the
-   * records of each member separately.
+   * `link` is undefined if it was another owner that objected to the removal. Each member tracks for itself which of
+   * its records the other site has, so one owner may be ready before another.
    */
   note(record: Waiting["record"], link: SiteLink | undefined, cost: keyof typeof REST_MS): boolean {
     const visit = this.#visitOf(record.id);
@@ -112,8 +115,9 @@ export class HeldRecords {
   }
 
   /**
-   * Extends the time for which the reaper will skip the key's bucket, if it is linked, because work on this key has
-   * removed nothing.
+   * Call this when the reaper has worked on a key without removing it. If the key's bucket is linked to another site,
+   * its tombstones may have to stay for days, and each scan would repeat that work. So the reaper skips such a bucket
+   * for a time in proportion to the wasted work, and this method adds to that time.
    */
   charge(id: Uint8Array, cost: keyof typeof REST_MS): void {
     const visit = this.#visitOf(id);

@@ -27,7 +27,9 @@ export interface Horizon {
   /** The earliest of the clock readings that the linked sites have last reported. */
   readonly otherMs: number;
   /**
-   * `link` allows the removal of tombstones in steps, and not continuously. This is the time between two such steps.
+   * Tombstones may be removed some time after the other site of `link` has confirmed that it has them. To save space,
+   * only a few of those confirmations are remembered, so tombstones become removable in groups. This is the time
+   * between two such groups.
    */
   readonly stepMs: number;
 }
@@ -58,8 +60,9 @@ export class LinkHolds {
   }
 
   /**
-   * Reads from disk up to where each link to another site allows tombstones to be removed. Until that is done, all
-   * tombstones of linked buckets stay. So do those of a link whose stored position is damaged.
+   * For each link and bucket, this node stores the number in its change feed up to which tombstones may be removed,
+   * because the other site has had them for long enough. This loads those numbers from disk. Until that is done, all
+   * tombstones of linked buckets stay. So do those of a link whose stored number is damaged.
    */
   load(done: () => void): void {
     const { primitives } = this.environment;
@@ -81,9 +84,13 @@ export class LinkHolds {
   }
 
   /**
-   * Returns a link because of which a dead record must not be reaped yet, or undefined if there is none. The link must
-   * have released the record's `number` in the change feed. The other site's clock must also have reached `dueMs`, so
-   * that one wrong clock cannot remove values from all sites.
+   * Returns a link because of which a tombstone or an expired record must not be reaped yet, or undefined if there is
+   * none. Each link sets two conditions:
+   *
+   * - The other site has replicated this node's change feed up to the record's `number`, and has had the record for the
+   *   link's `keepDeletes` period.
+   * - The other site's clock has reached `dueMs`, the time from which the record could be reaped without links. So one
+   *   wrong clock cannot remove values from all sites.
    */
   holderOf(id: Uint8Array, number: FeedNumber | undefined, dueMs: number): SiteLink | undefined {
     if (this.links.isEmpty) return undefined;
@@ -95,19 +102,22 @@ export class LinkHolds {
   }
 
   /**
-   * Returns the time that the other sites of all the key's links have confirmed by their clocks. The bytes of values
-   * that expired before it may be dropped (I1166).
+   * Each linked site reports the reading of its clock. This returns the earliest of the last readings from the sites
+   * that replicate the key. A value that expired before that time has expired at all those sites, so its bytes may be
+   * dropped (I1166).
    *
    * Set `ofEdits` for values that are edits of a document. A concurrent edit at another site can extend their life, so
-   * that site's edits up to the returned time must also have arrived.
+   * the result is then also no later than the time up to which all edits of those sites have arrived here.
    */
   confirmedMs(id: Uint8Array, ofEdits: boolean): number {
     return this.links.isEmpty ? Infinity : this.#confirmedBy(this.#linksOf(this.#names.of(id), id), ofEdits);
   }
 
   /**
-   * An upper bound on {@link confirmedMs} for all keys in the bucket of `id`. The bytes of a value that expired after
-   * this time must not be dropped yet, because a linked site has not confirmed that time.
+   * Returns an upper bound on {@link confirmedMs} for all keys in the bucket of `id`: the earliest of the clock
+   * readings that were last reported by the sites that replicate the whole bucket. A value that expires later may still
+   * be alive at one of those sites, so its bytes must not be dropped yet. With `ofEdits`, the result is also no later
+   * than the time up to which those sites' edits have arrived here.
    */
   mostConfirmedMs(id: Uint8Array, ofEdits: boolean): number {
     const whole = this.links.of(this.#names.of(id)).filter(({ terms }) => terms.prefix === "");
@@ -128,9 +138,9 @@ export class LinkHolds {
   }
 
   /**
-   * Returns the bucket's links that replicate the key `id`, or all of them if no key is given. A link with a key prefix
-   * holds no tombstones outside that prefix, so a device that is offline delays only the reaping of its own keys
-   * (I1071).
+   * Returns the bucket's links that replicate the key `id`, or all of them if no key is given. A link can be limited to
+   * a key prefix, for example if the other site is a small device that needs only its own keys. While such a site is
+   * offline, it delays only the reaping of tombstones with that prefix (I1071).
    */
   #linksOf(bucket: string, id: Uint8Array | undefined): readonly SiteLink[] {
     const all = this.links.of(bucket);

@@ -72,8 +72,9 @@ export class NoteReview {
     for (const partition of departures === 0 ? [] : placements.owned) {
       if (copies.provenFor(partition) !== departures) due.add(partition);
     }
-    // Skip partitions with an owner that is down, or whose owners are changing. Their hints cannot be delivered, so the
-    // fallbacks could not confirm that they have no copies left.
+    // The returned partitions get a quiescence check, in which the non-owners that were sent copies of their keys, such
+    // as fallbacks, must confirm that they have none left. Leave out partitions with an owner that is down, or whose
+    // owners are changing. A fallback cannot deliver its hints then, so it would have to keep its copies.
     return [...due].filter((partition) => {
       const { phase, all } = placements.of(partition);
       return phase === STABLE && all.every((owner) => quiescence.isUp(owner));

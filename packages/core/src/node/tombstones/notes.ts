@@ -63,9 +63,11 @@ export class Notes {
   }
 
   /**
-   * A checksum of the set of instances that were removed from the cluster or replaced, or 0 if there are none. Such an
-   * instance takes with it its notes of where it has sent copies. So before tombstones are removed, members compare
-   * this number to see whether they know of the same departures.
+   * A checksum of the set of instances that were removed from the cluster or replaced, or 0 if there are none.
+   *
+   * Such an instance takes with it its notes of where it has sent copies, so after its removal any member may have a
+   * copy that no note mentions. A quiescence check allows for the removals that the checking member knows of. The other
+   * members compare this number with their own, and confirm only if they know of the same ones.
    */
   get departures(): number {
     const { ring } = this.#options.placements;
@@ -98,8 +100,9 @@ export class Notes {
     const isStored = note === "needless" || !this.#unstored.has(blockOf(partition));
     if (isStored) return send(true);
     this.#waiting.push((isNoted) => {
-      // While the note that this member gets a copy was being written, a quiescence check may have found the member
-      // without copies, and removed the note. It must then be written again before the state is sent.
+      // The state was held back while this node stored its note that the recipient `name` gets a copy. Meanwhile a
+      // quiescence check may have found the recipient without copies, and removed that note. The note must then be
+      // written again before the state is sent.
       if (isNoted && this.copies.sending(partition, name) === "new") {
         this.#changed(partition);
         this.before(partition, name, send);

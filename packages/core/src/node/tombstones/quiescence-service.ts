@@ -129,9 +129,9 @@ export class QuiescenceService {
     }
     if (foreign.length === 0) return held;
     yield* all(foreign.map((partition) => this.#lookForCopies(partition, held)));
-    // This node may have no copies of these partitions only because it has just removed them, without an fsync so far.
-    // A crash would bring them back. Batches become durable in order, so waiting for an empty batch waits for those
-    // removals.
+    // This node is about to confirm that it has no copies in some of the partitions that it does not own (`foreign`).
+    // But it may have deleted such copies only just now, without an fsync so far, and a crash would bring them back.
+    // Batches become durable in order, so waiting for an empty batch waits for those deletions.
     const error = yield* wait((done) => storage.apply({}, done));
     return error === undefined ? held : new Set([...held, ...foreign]);
   }

@@ -1,7 +1,7 @@
 /**
- * Runs a *quiescence check*, which proves that no older state of some partitions is still in flight anywhere. It asks
- * the reachable members, round after round, until each has finished all work that it had begun before. The rounds and
- * their rules are in replication/quiescence-check.ts (decision 23).
+ * Runs a *quiescence check*, which proves that no older state of some partitions is still in flight anywhere. The check
+ * has several *rounds*. In each, it keeps asking the reachable members until every one has finished all work that it
+ * had begun before that round. The rules for the rounds are in replication/quiescence-check.ts (decision 23).
  */
 import { limits } from "../../base/limits.js";
 import { all, sleep, type Task } from "../../base/task.js";
@@ -23,13 +23,15 @@ import type { QuiescenceService } from "./quiescence-service.js";
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 2_000;
 /**
- * A quiescence check continues without a member that seems up if this many consecutive requests to it got no response,
- * and the round has lasted longer than `reapStepMs`.
+ * A quiescence check keeps asking the members until each confirms that its earlier work has ended. It continues without
+ * a member that seems up if this many consecutive requests to that member got no response, and it has been waiting for
+ * the confirmations for longer than `reapStepMs`.
  */
 const SILENCES_MAX = 2;
 /**
- * A quiescence check also continues without a member if one round has waited for it this much longer than the maximum
- * lifetime of a message.
+ * A quiescence check keeps asking the members until each confirms that its earlier work has ended. If a member responds
+ * but does not confirm, the check waits for the maximum lifetime of a message plus this time, and then continues
+ * without that member.
  */
 const PATIENCE_MS = 60_000;
 

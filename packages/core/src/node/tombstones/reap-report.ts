@@ -55,7 +55,7 @@ export interface Waiting<Record = Pick<DeadRecord, "id" | "sinceMs">> {
 
 export class ReapReport {
   readonly #oldest = new Map<number, Waiting<DeadRecord>>();
-  /** The oldest dead record that was found to be waiting only because it is not due yet. */
+  /** The oldest tombstone or expired record that stays only because it is still too recent to be removed. */
   notYet: Waiting | undefined;
 
   /**
@@ -74,9 +74,9 @@ export class ReapReport {
   }
 
   waits(partition: number, record: DeadRecord, why: string): void {
-    // This report is about tombstones that cannot be removed. A record that is to stay, and only waits for the bytes of
-    // its expired values to be dropped, is left out. It may not be a tombstone at all, or may be one that is kept on
-    // purpose for a linked site.
+    // The report tells operators about tombstones that cannot be removed. If `expiredByMs` is set, the reaper was not
+    // trying to remove the record, but only to drop the bytes of its expired values. Such a record is left out of the
+    // report: it may have live values, or be kept on purpose for a linked site.
     if (record.expiredByMs !== undefined) return;
     const known = this.#oldest.get(partition);
     const isSame = known !== undefined && known.record.hash === record.hash && known.record.digest === record.digest;

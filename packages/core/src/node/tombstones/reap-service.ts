@@ -1,6 +1,10 @@
 /**
- * Carries out the steps of reaping (ask, mark, remove) on this node's records, at the request of the owner that runs
- * the reaper.
+ * Carries out the steps that remove tombstones from this node's store, at the request of the owner that runs the
+ * reaper:
+ *
+ * - `ask` reports whether this node has the same state of the key.
+ * - `mark` flags the record as about to be removed. A different state that arrives later clears the flag.
+ * - `remove` deletes the record if it still has that flag.
  */
 import { isRegister } from "../../base/key-id.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";

@@ -29,8 +29,10 @@ export interface ReapTimeOptions {
 }
 
 /**
- * What is stored on disk: the cluster's time at that moment, by how much it has jumped ahead without being accepted yet
- * (`leaptMs`), and for how long the node has run since that jump (`heldMs`).
+ * If the cluster's time jumps ahead, reaping ignores the jump until the node has run with it for a day, in case a clock
+ * is wrong. This is what the node stores about that, so that it survives a restart: the cluster's time when this was
+ * written (`wallMs`), the size of the ignored jump (`leaptMs`), and for how long the node has run since the jump
+ * (`heldMs`).
  */
 interface Saved {
   readonly wallMs: number;
@@ -45,8 +47,8 @@ export class ReapTime {
   #savedAtMs = -Infinity;
   #last: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
   /**
-   * `#leaptMs` is by how much the cluster's time has jumped ahead without that being accepted yet. `#heldMs` is for how
-   * long this node has run since the jump.
+   * `#leaptMs` is by how much the cluster's time has jumped ahead, as long as reaping ignores that jump because a clock
+   * may be wrong. `#heldMs` is for how long this node has run since the jump. After a day, both return to 0.
    */
   #leaptMs = 0;
   #heldMs = 0;
@@ -55,7 +57,11 @@ export class ReapTime {
     this.#options = options;
   }
 
-  /** Reads the state that was saved before the restart. Nothing may be reaped until that is done. */
+  /**
+   * Reads from disk the cluster's time before this node's restart, and any jump ahead of that time that reaping was
+   * ignoring. Nothing may be reaped until this is done. Otherwise a clock that is far ahead would go unnoticed, and
+   * values would be removed that have not really expired.
+   */
   load(): Task {
     const { primitives, storage } = this.#options;
     return wait((done) =>
@@ -70,8 +76,9 @@ export class ReapTime {
   }
 
   /**
-   * Checks whether the cluster's time has jumped, and occasionally saves the state. Must be called regularly, once the
-   * cluster's time is known.
+   * Checks whether the cluster's time has jumped ahead. Reaping ignores such a jump for a day, in case a clock is
+   * wrong. Occasionally this also writes the current time and the size of the jump to disk, so that both are known
+   * after a restart. Must be called regularly, once the cluster's time is known.
    */
   look(): void {
     if (this.#last === undefined) this.#begin();
@@ -81,8 +88,9 @@ export class ReapTime {
   }
 
   /**
-   * The time to use for reaping, in milliseconds since the epoch: the cluster's time minus any jump ahead that is not
-   * accepted yet. It is 0 before the first call of `look`.
+   * The time to use for reaping, in milliseconds since the epoch. It is the cluster's time, minus any jump ahead that
+   * has not yet lasted for a day, and so may come from a wrong clock. It is 0, so that nothing is reaped, until the
+   * method `look` has first checked for such a jump.
    */
   get nowMs(): number {
     if (this.#last === undefined) return 0;
@@ -91,8 +99,9 @@ export class ReapTime {
   }
 
   /**
-   * Subtracts any jump ahead that is not accepted yet from the cluster's time `wallMs`. Returns 0 until the saved state
-   * has been loaded. Call this only when the cluster's time is known.
+   * Corrects the cluster's time `wallMs` for deciding what to remove: subtracts any jump ahead that has not yet lasted
+   * for a day, and so may come from a wrong clock. Returns 0 until `load` has read from disk whether there was such a
+   * jump before the restart. Call this only when the cluster's time is known.
    */
   beforeLeap(wallMs: number): number {
     if (!this.#isLoaded) return 0;
@@ -103,7 +112,8 @@ export class ReapTime {
 
   /**
    * The text for operators that explains why expired records are kept after the cluster's time has jumped ahead.
-   * Undefined if there is no such jump, or it has been accepted.
+   * Undefined if there is no such jump, or if it has lasted for a day, after which the node takes the new time to be
+   * right.
    */
   get doubt(): string | undefined {
     if (this.#leaptMs === 0) return undefined;
@@ -121,7 +131,8 @@ export class ReapTime {
     this.#leaptMs = this.#saved.leaptMs;
     this.#heldMs = this.#saved.heldMs;
     // If the node seems to have been off for more than a day, its clock may just as well be that far ahead. Unless a
-    // running member has confirmed the time, this counts as a jump.
+    // running member has confirmed the time, treat the gap as a jump of the clock: values that expired during it are
+    // then kept for another day, in case the clock is wrong.
     if (downMs < 0 || (downMs > limits.leapHeldMs && !wasTold())) this.#leapt(downMs);
   }
 

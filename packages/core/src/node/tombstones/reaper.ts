@@ -52,7 +52,10 @@ export interface ReaperOptions extends DueRecordsOptions {
   readonly stats: PartitionStats;
   readonly notes: Notes;
   readonly quiescence: Quiescence;
-  /** Carries out the steps of reaping on this node's own records, since it is one of the owners. */
+  /**
+   * Checks, flags and removes tombstones in this node's own store. The reaper asks every owner of a key to do that, and
+   * this node is one of the owners.
+   */
   readonly service: ReapService;
 }
 
@@ -94,22 +97,23 @@ export class Reaper {
     yield* this.#step("ask", batches);
     // Prove that no member still has an older state of these keys in flight.
     yield* this.#prove(batches);
-    // Each owner sets the flag `reaped` on the record if it is unchanged. A state that arrives afterwards clears the
-    // flag.
+    // Each owner that still has the state which was checked above flags its record as about to be removed (`reaped`).
+    // If a different state of the key arrives afterwards, the flag is cleared, and the record stays.
     yield* this.#step(
       "mark",
       batches.filter(({ isEmptying }) => !isEmptying),
     );
-    // Some records stay, and only lose the bytes of their expired values (*emptying*). They need no flag `reaped`,
-    // because the key keeps its version vector, which rejects older states. But the owners are asked again whether the
-    // record is unchanged: a concurrent edit that has arrived during the previous steps may have extended a value's
-    // life.
+    // Some records are not removed, and only lose the bytes of their expired values (*emptying*). They need not be
+    // flagged as about to be removed, because the key keeps its version vector, which rejects older states. But the
+    // owners are asked again whether the record is unchanged: a concurrent edit that has arrived since they were first
+    // asked may have extended a value's life.
     yield* this.#step(
       "ask",
       batches.filter(({ isEmptying }) => isEmptying),
     );
-    // Each owner removes a record if it still has the flag `reaped`, which shows that no state has arrived since. From
-    // a record that is to stay, it drops the expired values if the record is unchanged.
+    // Each owner deletes the records that it has flagged as about to be removed (`reaped`) in the step "mark". A record
+    // that has lost the flag stays, because a different state of its key has arrived since that step. In a batch that
+    // only drops the bytes of expired values (`isEmptying`), each owner drops them if its record is unchanged.
     yield* this.#step("remove", batches);
   }
 
@@ -134,7 +138,7 @@ export class Reaper {
     return { ...counts, oldest: since < environment.clock.wallMs() ? { ...oldest, since } : null };
   }
 
-  // ── Which records ──
+  // ── Finding the tombstones and expired values that may be removed ──
 
   /**
    * Finds the next tombstones and expired values that are due for removal, and returns them in batches of one partition
@@ -166,9 +170,12 @@ export class Reaper {
   }
 
   /**
-   * How many of the partition's tombstones and expired records this node may read now, in order to remove them. That is
-   * none if another owner is responsible for them, and normally any number. If none can be removed at present, it is a
-   * few, so that the oldest can be reported to operators.
+   * How many of the partition's tombstones and expired records this node may read now, in order to remove them:
+   *
+   * - None, if another owner is responsible for them.
+   * - A few, if an owner is down or the owners are changing. Nothing can be removed then, but the oldest tombstone is
+   *   reported to operators.
+   * - Otherwise any number.
    */
   #quotaOf(partition: number): number {
     const { environment, placements, membership } = this.#options;
@@ -206,7 +213,7 @@ export class Reaper {
     return batches;
   }
 
-  // ── The steps ──
+  // ── The steps that remove tombstones from all owners ──
 
   *#step(step: ReapStep, batches: readonly ReapBatch[]): Task {
     const { budget, service } = this.#options;
@@ -220,8 +227,8 @@ export class Reaper {
         const why = reasons.owner(objection);
         if (why !== undefined) this.#postpone(batch, record, why);
       }
-      // This node removes its own copy last. As long as it has the tombstone, a later round finds it and asks the other
-      // owners again.
+      // This node removes its own copy of a tombstone last, after the other owners have removed theirs. If one of them
+      // fails to, this node still has the tombstone, so its reaper finds it again later, and repeats the removal.
       if (step === "remove" && batch.records.length > 0) yield* wait((done) => service.take(step, batch.records, done));
     }
   }
@@ -294,7 +301,7 @@ export class Reaper {
     });
   }
 
-  // ── Why records wait ──
+  // ── Telling operators why tombstones cannot be removed yet ──
 
   #whyNotYet(dueMs: number): string {
     const { environment, time } = this.#options;

@@ -1,7 +1,9 @@
 /**
- * Records which deletions of buckets this node has completely carried out, so that it need not repeat them after a
- * restart. Each such *mark* is an entry in the sorted index. That index is discarded when the log loses records or a
- * backup is restored. Both can bring deleted versions back, and the bucket is then swept again (I571).
+ * Records for which deleted buckets this node has finished removing the records, so that it need not scan for them
+ * again after a restart. Each such *mark* is an entry in the sorted index.
+ *
+ * If the store loses records, or a backup is restored, a deleted bucket's versions can come back. In both cases the
+ * sorted index is discarded, and the marks with it, so the node removes the bucket's records again (I571).
  */
 import { Writer } from "../../base/bytes.js";
 import { idOf } from "../../base/key-id.js";

@@ -22,7 +22,8 @@ export function eachOf<T>(
       if (--running === 0) done();
     });
   };
-  // This loop counts as a running step, so that steps which finish synchronously cannot trigger `done` before the loop
+  // `running` counts the unfinished calls of `step`, and the caller's callback `done` is called when it reaches 0.
+  // Count the loop below as one more, so that calls which finish synchronously cannot trigger `done` before the loop
   // has ended.
   running++;
   for (let lane = 0; lane < limits.transactionKeysAtOnceMax; lane++) begin();

@@ -25,9 +25,12 @@ export function firstAttemptName(rng: Rng, id: bigint): OperationName {
 }
 
 /**
- * Runs the operation under its idempotency key, which is derived from an AWS SDK's invocation ID. Tests may use the
- * same invocation ID for different calls. So a first attempt also has a random second ID (`spareId`). If another call
- * turns out to have used its idempotency key, it runs again with that second ID as its key.
+ * Runs the operation under its idempotency key, which is derived from an AWS SDK's invocation ID.
+ *
+ * An application's tests may use the same invocation ID for different calls. A request that says it is a first attempt
+ * cannot be a retry, so if another first attempt has used its idempotency key, the two are different calls. The
+ * operation is then run again, with a random second ID (`spareId`) as its key. A retry has no second ID, because it
+ * must find its earlier attempt.
  */
 export function runAsOwnCall<O extends { readonly name?: OperationName | undefined }, T>(
   operation: O,

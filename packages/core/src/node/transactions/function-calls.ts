@@ -177,8 +177,9 @@ export class FunctionCalls implements Functions {
   }
 
   /**
-   * Reads several registers atomically by locking them with intents, in a two-phase commit that writes nothing. This is
-   * the fallback for lock-free snapshot reads, which concurrent writers could make fail indefinitely.
+   * Reads several registers atomically by locking them with intents, in a two-phase commit that writes nothing. It is
+   * used after several lock-free snapshot reads have failed. Such a read fails whenever one of its keys is written
+   * meanwhile, so on busy keys it might never succeed.
    */
   #readClaimed(reads: readonly KeyRead[], bytesMax: number, deadlineAtMs: number, reply: Reply<Findings>): void {
     const { intents } = this.#options;

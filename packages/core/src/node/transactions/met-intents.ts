@@ -42,8 +42,8 @@ export interface Waiter {
 const PAUSE_FIRST_MS = 2;
 const PAUSE_MAX_MS = 40;
 /**
- * A waiter gives up when less than this time is left until its deadline, so that its client gets `transaction-conflict`
- * rather than a timeout.
+ * A request that waits for a key which another transaction has locked gives up when less than this time is left until
+ * its deadline, so that its client gets `transaction-conflict` rather than a timeout.
  */
 export const LEFT_MIN_MS = 100;
 /**
@@ -56,9 +56,10 @@ export class MetIntents implements Intents {
   readonly lines: KeyLines;
   #tidying = 0;
   /**
-   * Called when background work finds a register of the system bucket whose writer has flagged it as having unfinished
-   * work, with the function `WRITE_MARKED` (consensus/marks.ts). It gets the register's key, so that the work can be
-   * completed even if that writer has died.
+   * A task of several steps, such as creating a DynamoDB table, can flag its register in the system bucket as
+   * unfinished, by writing it with the function `WRITE_MARKED` (consensus/marks.ts). Background work calls this
+   * callback with the key of each flagged register that it finds, so that the task can be completed even if the node
+   * that began it has died.
    */
   onMark: (key: string) => void = () => {};
 
@@ -72,8 +73,10 @@ export class MetIntents implements Intents {
 
   /**
    * Returns what a reader sees of a register that may have an intent: the old value until the transaction has
-   * committed, and the new value afterwards (I372). The reader does not wait for the transaction, unless the value to
-   * be shown has expired.
+   * committed, and the new value afterwards (I372).
+   *
+   * The reader does not wait for the transaction, unless the value to be shown has expired. An expired value may be
+   * reported as absent only after consensus has deleted it, which cannot happen while the intent locks the key.
    */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void {
     if (seen.content.intent === undefined || this.#markedKeyOf(id) !== undefined) return done(ok(seen));
@@ -174,12 +177,12 @@ export class MetIntents implements Intents {
   }
 
   /**
-   * Cleans up a register whose `intent` field background work has found to be set. That field has three uses:
+   * Background work calls this for each register that it finds with the field `intent` set. That field has three uses:
    *
-   * - In a register of the system bucket, it can be a flag by which the writer says that it has more work to do. The
-   *   register's key is passed to `onMark`.
-   * - In a transaction's record, it says that the transaction is unfinished. If that is old enough, this node finishes
-   *   it.
+   * - In a transaction's record, it says that the transaction is unfinished. If the transaction is old enough, this
+   *   node finishes it.
+   * - In another register of the system bucket, it is a flag that says that a task of several steps, such as creating a
+   *   DynamoDB table, is unfinished. The register's key is passed to `onMark`, which completes the task.
    * - In an ordinary key, it is a transaction's intent. It is resolved if that transaction is decided.
    */
   tidy(id: Uint8Array, content: Content): void {

@@ -13,8 +13,10 @@ import type { Placements } from "../membership/placement/placements.js";
 const NO_KEY = new Uint8Array();
 const HEX = "0123456789abcdef";
 /**
- * The most names that are tried in the search for one whose record has the wanted owners. It is enough to hit one
- * particular partition out of 1,024. Small clusters need few tries, because many partitions have the same owners.
+ * A transaction's record should be stored on the same members as one of the transaction's keys, so that no further
+ * member is involved. Random names for the record are tried until one hashes to a partition with those owners, but at
+ * most this many. That is enough to hit one particular partition out of 1,024. Small clusters need few tries, because
+ * many partitions have the same owners.
  */
 const TRIES_MAX = 8_192;
 
@@ -53,8 +55,9 @@ export function recordNameBeside(
   for (let count = 0; count < TRIES_MAX; count++) {
     const { all } = placements.of(partitionOf(primitives.hash64(id), identity.partitions));
     if (all.length === wanted.length && all.every((owner) => wanted.includes(owner))) break;
-    // Try the next name by writing the count into its last two bytes, and patch the four matching hex digits of its ID
-    // in place. Building the ID from scratch would cost far more than hashing it.
+    // This `name` for the transaction's record hashes to other owners than those of the key `beside`, so try another:
+    // write the loop counter into the name's last two bytes. The record's key id (`id`) ends with the name in hex, so
+    // patch its last four digits in place. Building the id from scratch would cost far more than hashing it.
     name.set([count >> 8, count & 0xff], name.length - 2);
     for (let digit = 0; digit < 4; digit++) id[id.length - 1 - digit] = HEX.charCodeAt((count >> (4 * digit)) & 0xf);
   }

@@ -27,7 +27,11 @@ import { eachOf } from "./each-of.js";
 export interface Stepped {
   readonly record: TransactionRecord | undefined;
   readonly isChanged: boolean;
-  /** The version of the register that stores the record. Set only if the operation did not change the record. */
+  /**
+   * The version of the register that stores the transaction's record. It is set only if the operation, such as
+   * beginning or deciding an attempt, left the record unchanged, because only then does the response include the
+   * register's state.
+   */
   readonly version?: Ballot;
 }
 
@@ -157,8 +161,10 @@ export class Records {
   #noteFinished(attempt: Attempt, done: (isFinished: boolean) => void): void {
     this.backupPauses.run((ended) => {
       const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
-      // Tell `backupPauses` at once that this work has ended. A backup that begins from now on need not wait for the
-      // write below: the transaction's intents are already resolved, so none of its snapshots can contain one.
+      // `backupPauses.run` has delayed this callback until no backup is pausing the node, and makes a new backup wait
+      // until `ended` is called. Call it at once, before the transaction's record is marked as finished. A backup that
+      // begins from now on need not wait for that write: the transaction's intents are already resolved, so none of its
+      // snapshots can contain one.
       ended();
       this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
         done(noted.ok),

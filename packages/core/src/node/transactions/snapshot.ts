@@ -27,8 +27,9 @@ export interface KeyRead {
 export type Findings = readonly (Found | "failed")[];
 
 /**
- * Reads the keys twice, to get their values at one moment. `done` gets undefined if a key changed between the two
- * reads, so that the caller must try again. But if a condition has failed, the findings are returned in any case.
+ * Reads several keys twice, to get the values that they all had at one moment. `done` gets undefined if a key changed
+ * between its two reads, so that the caller must try again. But if one of the `reads` has a condition that does not
+ * hold, such as an expected version, the results are returned even if a key has changed.
  */
 export function readSnapshot(
   { intents, epochs }: { readonly intents: MetIntents; readonly epochs: Pick<InFlightEpochs, "enter" | "leave"> },
@@ -37,8 +38,9 @@ export function readSnapshot(
   deadlineAtMs: number,
   done: Reply<Findings | undefined>,
 ): void {
-  // Register this read with `epochs`, which keeps tombstones that are written from now on from being garbage collected
-  // until the read ends. So if a key has no record in both reads, it cannot have been written and deleted in between.
+  // This function reads each key twice, and compares the versions. Register the whole operation with `epochs`, which
+  // keeps tombstones that are written from now on from being garbage collected until it ends. So if a key has no record
+  // both times, it cannot have been written and deleted in between.
   const epoch = epochs.enter();
   const findings: (Found | "failed")[] = reads.map(() => undefined);
   const versions = new Map<KeyRead, Ballot>();
@@ -74,13 +76,16 @@ export function readSnapshot(
     );
   };
 
-  // A key that the transaction only checks for one specific version is read once, in the second pass. The client saw
-  // that version before it sent the request, which serves as the first of the two reads.
+  // A snapshot normally reads all keys in two passes, to see that none has changed in between. A key that the
+  // transaction only checks for one specific version (`named`) is read in the second pass alone. The client saw that
+  // version before it sent the request, which takes the place of the first pass.
   const named = reads.filter(
     ({ argument }) => argument.op === "check" && onlyVersion(argument.condition) !== undefined,
   );
   const others = reads.filter((read) => !named.includes(read));
-  // Read the keys in two passes. But if only one key is in the first pass, it need not be read again: the snapshot is
-  // then of the moment at which that key was read.
+  // Read the keys in two passes: if no version changes in between, all keys had their values at one moment. The first
+  // pass reads `others`, which leaves out the keys whose version the client has already seen (`named`). The second pass
+  // reads all keys. But if `others` is a single key, it need not be read again: the snapshot is then of the moment at
+  // which that key was read.
   collect(others, () => (goesOn() ? collect(others.length === 1 ? named : reads, end) : end()));
 }

@@ -201,8 +201,9 @@ export class Transactions {
     const isReservation = reservation === "make" || reservation === "remake";
     const isNamed = idempotencyKey !== undefined;
     /**
-     * The response as this node has computed it. Without an idempotency key, no retry can ask for it, so it is kept
-     * only here, and not in the transaction's record.
+     * The response to the client's transaction, as this node has computed it. With an idempotency key, the response is
+     * also stored in the transaction's record, for retries, and the stored one is returned. Without a key, no retry can
+     * ask for it, so this variable is its only copy.
      */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const name = isNamed
@@ -210,8 +211,9 @@ export class Transactions {
       : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id);
     const plan: Plan<KeyOperation> = {
       name,
-      // If the record's owners seem down but those of the keys do not, fail quickly. On a first attempt, the client can
-      // then generate another idempotency key, whose record has other owners.
+      // Fail quickly if the owners of the transaction's record seem down, while those of the keys that it reads and
+      // writes do not. The record's owners follow from the idempotency key. So on a first attempt, the client can
+      // generate another idempotency key, whose record has other owners.
       beginMs: isNamed && !maybeRetry && this.#isOnlyRecordAway(name, steps) ? AWAY_RECORD_MS : undefined,
       isNamed,
       isReservation,

@@ -63,9 +63,10 @@ export interface Plan<Argument> {
    */
   readonly mayHaveCommitted?: boolean;
   /**
-   * Set if the client has locked the keys beforehand, with a *reservation*: an earlier transaction that only leaves its
-   * intents on them. This verdict says that the reservation's intents are to be dropped. It is sent to each key along
-   * with this transaction's own intent, which thereby replaces the reservation's.
+   * Set if the client has locked the keys beforehand with a *reservation*, an earlier transaction that only leaves its
+   * intents on them. A `Verdict` is an instruction to apply or drop a transaction's intent, and this one says to drop
+   * the reservation's. It is sent to each key together with this transaction's own intent, so that one lock replaces
+   * the other in a single write.
    */
   readonly verdict: Verdict | undefined;
   /** If the steps' results together exceed this size, no further step begins, and the transaction is refused. */
@@ -122,9 +123,9 @@ interface Claims {
   /** Whether the transaction must be refused, because a step's function has refused, or the results are too large. */
   isRefused: boolean;
   /**
-   * The first failure at any key that is not a refusal by the transaction's own function (such as a failed condition),
-   * for example a missed quorum. It ends this attempt without giving the transaction a final outcome, so a retry may
-   * still commit.
+   * The first failure at any key that says nothing about the transaction itself, such as a missed quorum. It ends this
+   * attempt without giving the transaction a final outcome, so a retry may still commit. A step that refuses, for
+   * example because its condition does not hold, sets `isRefused` instead.
    */
   failure: Failure | undefined;
 }
@@ -201,8 +202,8 @@ export class TwoPhaseCommit<Argument> {
     if (record.state !== "pending") return yield* this.#answer(record);
     this.#mayCommit = !isChanged;
 
-    // Phase one: run the transaction's function at each key. That checks the key's condition, and stores the change as
-    // an intent, which keeps other writes away from the key until the transaction is decided.
+    // Phase one: run the transaction's step at each key. A step checks the key's condition, and stores the change as an
+    // intent, which keeps other writes away from the key until the transaction is decided.
     const claims = yield* this.#claimAll(record);
     const { outcomes, ballots, isRefused } = claims;
     const failure = claims.failure ?? plan.obstacle?.();
@@ -215,7 +216,7 @@ export class TwoPhaseCommit<Argument> {
     return yield* this.#commit(record, { state: "committed", intents: ballots, answer });
   }
 
-  // ── The record ──
+  // ── Reading the transaction's record, and beginning an attempt in it ──
 
   #readRecord(): Task<Outcome<TransactionRecord | undefined>> {
     return waitFor(RECORD, (done) => this.intents.records.read(this.plan.name, this.deadlineAtMs, done));
@@ -330,8 +331,8 @@ export class TwoPhaseCommit<Argument> {
 
   /**
    * Stores in the transaction's record that it is refused, for example because a condition has failed. The
-   * transaction's intents are then removed. A key at which the function itself refused has no intent, so that key is
-   * skipped, unless an earlier attempt may have left one there.
+   * transaction's intents are then removed. A step that has refused, such as the one with the failed condition, has
+   * stored no intent. So its key is skipped, unless an earlier attempt may have left an intent there.
    */
   #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): Task<Ending> {
     const keys = pending.keys.filter((_, at) => pending.attempts > 1 || outcomes[at]?.ok !== false);
@@ -394,8 +395,9 @@ export class TwoPhaseCommit<Argument> {
     // node was paused or unreachable for minutes, and it cannot know whether the transaction took effect.
     if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
     if (record.state === "committed" || record.state === "refused") {
-      // If another node has already finished the attempt, the record lists no keys any more. But this node's claims may
-      // have arrived after that, so it cleans up all the keys again.
+      // If another node has already finished the attempt, it has resolved the intents, and the transaction's record
+      // lists no keys any more. But intents that this node sent may have reached their keys only afterwards. So this
+      // node resolves the intents at all the keys again.
       const isLate = isOfAttempt(record, { name, begun: pending.begun }) && record.keys.length === 0;
       return yield* this.#answer(isLate ? { ...record, keys: pending.keys } : record);
     }
@@ -403,7 +405,7 @@ export class TwoPhaseCommit<Argument> {
     return this.#again(pending);
   }
 
-  // ── Endings ──
+  // ── Ending an attempt: with a response, another attempt, or a failure ──
 
   /**
    * Returns the response of a transaction that has committed or was refused, and resolves its intents in the
@@ -443,9 +445,10 @@ export class TwoPhaseCommit<Argument> {
   }
 
   /**
-   * Fails the transaction because its record could not be read or written. With an idempotency key, the record may have
-   * other owners than the transaction's keys. So a `quorum-not-met` message is prefixed, to say that the members which
-   * it names are the record's owners.
+   * Fails the transaction because its record could not be read or written. If the transaction has an idempotency key,
+   * the record's name is derived from that key alone, so the record may have other owners than the keys that the
+   * transaction reads and writes. A `quorum-not-met` message then gets the prefix `AT_RECORD`, which says that the
+   * failure concerns the transaction's record.
    */
   #failAtRecord(failure: Failure): Outcome<never> {
     const isElsewhere = this.plan.isNamed === true && failure.code === "quorum-not-met";

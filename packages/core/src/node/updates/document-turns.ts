@@ -17,8 +17,9 @@ import { KeyLines } from "./key-lines.js";
 import type { DocumentPlan, PatchPlan } from "../plans/plans.js";
 
 /**
- * The longest time for which an update that has lost gets the document to itself. It is half the default timeout, so
- * that an update whose function takes this long can lose once, and still succeed in time.
+ * An update reads a document, runs the client's function, and writes the result. If another write comes in between, the
+ * update must run again, and then gets the document to itself for at most this time. It is half the default timeout, so
+ * that even an update whose function takes this long has time for both attempts.
  */
 const TURN_MS_MAX = limits.requestTimeoutMs / 2;
 /**
@@ -27,9 +28,10 @@ const TURN_MS_MAX = limits.requestTimeoutMs / 2;
  */
 const WAITING_SHARE = 3 / 4;
 /**
- * The fraction of its remaining time for which a patch waits for other writes of its key, if it was not sent through
- * the API for documents. It is less than a third, because a member that has forwarded such a patch asks the next owner
- * after a third of the time.
+ * A patch that was not sent through the API for documents waits for other writes of its key for at most this fraction
+ * of its request's remaining time. A member that forwards such a patch asks the next owner if it has no response after
+ * a third of the time, so the fraction is less than that. Writes through the API for documents wait for `WAITING_SHARE`
+ * instead.
  */
 const PLAIN_WAITING_SHARE = 1 / 4;
 

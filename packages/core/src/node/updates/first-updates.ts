@@ -12,8 +12,10 @@ import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 
 /**
- * Adds the change record that a client of release 0.2 has left out of a key's first update, so that its numbers are
- * merged as increments. That matters only if the bucket has the merge rule `sum`. Other puts are returned unchanged.
+ * When a client's `update` finds the key absent, it writes the first value without a context, just as a put does. Only
+ * a change record tells the merge that the value's numbers are increments, to be added to concurrent ones. A client of
+ * release 0.2 leaves that record out, so this function adds it. That matters only if the bucket has the merge rule
+ * `sum`. Other puts are returned unchanged.
  */
 export function withFirstRecord(put: PutCommand, buckets: Pick<Buckets, "configOf">, text: TextCodec): PutCommand {
   const { id, value, context, replacesOwn, ifAbsent, changes, patch, document } = put;
