@@ -388,9 +388,10 @@ export class Dispatcher {
    * Whether the sender of a message was removed from the cluster, so that the message must be ignored. This is checked
    * for each message, because the connection may have been opened before the removal.
    *
-   * Some messages are accepted even from a removed member. Gossip, and the request to confirm that gossiped facts are
-   * on disk (`facts-kept`), let it learn of its removal. And during a backup, a member sends a snapshot marker (`cut`)
-   * before any other message, so also before that gossip.
+   * Some messages are accepted even from a removed member. Its gossip, and its request to confirm that gossiped facts
+   * are on disk (`facts-kept`), are accepted so that it learns of its removal. A backup's snapshot marker (`cut`) is
+   * accepted too, because during a backup the removed member sends one ahead of every other message, including its
+   * gossip.
    */
   #isRemoved({ name, instance }: Hello, message: Message): boolean {
     const { membership } = this.#options;

@@ -8,7 +8,7 @@ export interface CutView {
   readonly id: number;
   /** The members that have taken their snapshots. */
   readonly members: readonly string[];
-  /** The members that have taken no snapshot, although one of `members` knew of them. */
+  /** The members that have taken no snapshot for this backup, although a member that did take one knew of them. */
   readonly missing: readonly string[];
   /**
    * False if the snapshots may not fit together: a process that took no part in the cut may have received data from one

@@ -41,8 +41,9 @@ export interface Ran {
    */
   readonly ballot: Ballot;
   /**
-   * The bytes that the function returned, which must never be empty. So an empty result has a special meaning: the call
-   * is a retry, the first attempt's result was too long for its receipt, and no owner has it any more.
+   * The bytes that the operation's function returned. A function never returns an empty array, so an empty one here
+   * means that the result is lost: this call is a retry, the first attempt's result was too long to be stored in its
+   * receipt, and no owner has that result any more.
    */
   readonly result: Uint8Array;
 }
@@ -85,11 +86,11 @@ export interface Functions {
    */
   earliestMs(): number;
   /**
-   * Returns the idempotency key for a request to the DynamoDB API. An AWS SDK sends each call with an invocation ID,
-   * which its retries repeat. `id` identifies the call, and must be a hash of everything that the call does.
+   * Returns the idempotency key for a request to the DynamoDB API. `id` must be a hash of two things: the invocation ID
+   * that an AWS SDK sends with each call and repeats in its retries, and the request's content.
    *
-   * Set `isNewCall` if the request is not a retry, but other calls may have used the same `id`, as when a test has
-   * fixed the SDK's invocation IDs. The request is then not mistaken for a retry of those calls (I611).
+   * Set `isNewCall` if the request is not a retry, but other calls may have had the same `id`, as when a test has fixed
+   * the SDK's invocation IDs. The request is then not mistaken for a retry of those calls (I611).
    */
   nameOfCall(id: bigint, isNewCall: boolean): OperationName;
   /**

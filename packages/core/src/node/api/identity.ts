@@ -93,8 +93,9 @@ export function encodeDisowned(primitives: Primitives, reason: string): MetaWrit
 }
 
 /**
- * Returns the reason why this data directory must not be used as its former member, or undefined if it may be. A
- * damaged record also forbids the use.
+ * Decodes the metadata record that says why this data directory must not be started as the member that it used to be.
+ * Returns undefined if there is no such record, so that the directory may be used. If that record is damaged, a default
+ * reason is returned, and the directory is still refused.
  */
 export function decodeDisowned(primitives: Primitives, outcome: ReadOutcome): string | undefined {
   if (outcome.kind === "absent") return undefined;

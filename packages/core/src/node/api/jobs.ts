@@ -6,7 +6,9 @@ export interface JobView {
   /** What the job's longest-waiting task is waiting for. Null if the job has nothing to do. */
   readonly waitsFor: string | null;
   readonly since: number | null;
-  /** How many of the job's tasks are waiting. */
+  /**
+   * How many of the job's tasks have started and are now suspended, waiting for something such as a reply or a timer.
+   */
   readonly tasks: number;
   readonly lastFailure: { readonly reason: string; readonly at: number } | null;
 }

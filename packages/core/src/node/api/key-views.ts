@@ -46,7 +46,7 @@ export interface Explanation {
 
 export interface BucketCount {
   readonly name: string;
-  /** The number of live keys on the member that has the most of them. */
+  /** The number of this bucket's live keys on the member that has the most of them. */
   readonly keys: number;
   /** The number of live keys in the whole cluster. */
   readonly total: number;
@@ -107,7 +107,10 @@ export interface ConflictView {
 
 export interface ConflictViews extends ConflictPage {
   readonly conflicts: readonly ConflictView[];
-  /** Set if the query has the filter `merges`: the number of keys that this filter has left out. */
+  /**
+   * Set if the query has the filter `merges`, which selects keys by whether their concurrent versions merge
+   * automatically. It is the number of keys that this filter has left out.
+   */
   readonly others?: number;
   /**
    * Set if the query has the filter `merges`, which selects keys by whether their concurrent versions merge

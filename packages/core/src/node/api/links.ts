@@ -81,8 +81,8 @@ export interface LinkOrder extends GivenNarrowing {
 }
 
 /**
- * A request to add a link, as an application makes it at each of its starts, so that the link usually exists already.
- * The other site's address (`to`) has been validated, and `buckets` is sorted.
+ * A request to add a link, which an application repeats each time that it starts. The link has therefore usually been
+ * added already. The other site's address (`to`) has been validated, and `buckets` is sorted.
  */
 export interface StandingOrder extends LinkOrder {
   readonly buckets: readonly string[];

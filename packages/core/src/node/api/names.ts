@@ -13,8 +13,8 @@ export interface Names {
    */
   put(token: string, put: PutCommand): PutCommand;
   /**
-   * Gives a put the operation ID that follows from the token and the idempotency key. `attempt` is 1 for the first
-   * attempt, and undefined if there may have been earlier ones.
+   * Gives a put an operation ID that is derived from `idempotencyKey` and from `token`, the name of the sender's access
+   * token. `attempt` is 1 for the first attempt, and undefined if there may have been earlier ones.
    */
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand;
   puts(token: string, batch: ClientPuts): ClientPuts;

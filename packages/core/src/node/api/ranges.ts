@@ -155,8 +155,9 @@ export interface KeyCandidates {
 
 export interface IndexReads {
   /**
-   * Returns the possible matches among one key's items, without reading the items. They include every item that a
-   * strongly consistent read would find. The result is undefined if the key's owners cannot guarantee that right now.
+   * Returns the names of those items of one key that may match a query of a secondary index, without reading the items.
+   * They include every matching item that a strongly consistent read would find. The result is undefined if the key's
+   * owners cannot guarantee that right now.
    */
   candidates(
     query: IndexQuery & { readonly key: string },
@@ -191,8 +192,9 @@ export interface OwnIndexEntries {
     done: (indexKey: readonly string[] | null | undefined) => void,
   ): void;
   /**
-   * Calls `hear` with the bucket's name whenever a built index of a bucket may gain entries. Returns a function that
-   * unsubscribes.
+   * Calls `hear` with a bucket's name whenever a write or a repair on this node is about to add entries to that
+   * bucket's secondary indexes. It is not called for the entries that an index's background build adds. Returns a
+   * function that unsubscribes.
    */
   watch(hear: (bucket: string) => void): () => void;
   /**
@@ -207,7 +209,10 @@ export interface OwnIndexEntries {
  * secondary index.
  */
 export interface OrderProgress {
-  /** The fraction that is built, from 0 to 1. */
+  /**
+   * The fraction of the sorted index that this node has built, from 0 to 1. If several indexes are being built, it is
+   * that of the least advanced one.
+   */
   readonly share: number;
   /**
    * Whether the node reports that it is not ready (to load balancers, for example) until this build has finished. False

@@ -38,8 +38,9 @@ export interface RequestOptions {
   /** Signals that the client has disconnected. A read is then canceled, but a write is always completed. */
   readonly hangup?: Hangup | undefined;
   /**
-   * For a transaction: whether an earlier request with the same idempotency key may have committed. A client that does
-   * its own retries leaves this out, because it knows whether each of its attempts may have taken effect.
+   * For a transaction: whether an earlier request with the same idempotency key may have committed. If so, the node
+   * must not report a failure as having had no effect. A client that does its own retries leaves this out, because it
+   * can work out itself whether one of its earlier attempts may have taken effect.
    */
   readonly maybeRetry?: boolean;
 }
@@ -108,11 +109,17 @@ export class Request {
     /** If the request has no response by this time, it counts as slow and is written to the log. */
     readonly slowAtMs: number,
     readonly isExplained: boolean,
-    /** Called once, when all parts of the request have ended. */
+    /**
+     * Called once, when the response has been sent and all quorum reads and writes that the request has started have
+     * ended. Those may go on after the response, for example for read repair.
+     */
     readonly onOver: (request: Request) => void,
   ) {}
 
-  /** Whether the trace will be used: the client or an observer asked for it, or the request is slow and will be logged. */
+  /**
+   * Whether the request's trace will be used. It will if the client has asked for it, if the node's tracing hook (a
+   * {@link RequestObserver}) has, or if the request is slow and will be logged.
+   */
   isTold(nowMs: number): boolean {
     return this.isExplained || this.onTrace !== undefined || nowMs >= this.slowAtMs;
   }

@@ -24,14 +24,20 @@ export interface TableBucket {
 export type DefinitionWatcher = (bucket: string, definition: string | undefined) => void;
 
 export interface TableBuckets {
-  /** Calls the watcher at once with each current definition, and later with each change. */
+  /**
+   * Subscribes to the definitions of the DynamoDB API's tables. The callback `watcher` is called at once with each
+   * table's current definition, and later with each change.
+   */
   follow(watcher: DefinitionWatcher): void;
   /**
-   * Catches up with the cluster. Responds when the watchers have been told of every definition and deletion that a
-   * majority of the members has.
+   * Brings this node's knowledge of the DynamoDB API's tables up to date. Responds when the callbacks registered with
+   * {@link follow} have been told of every table definition and table deletion that a majority of the members has.
    */
   learn(reply: Reply<unknown>): void;
-  /** Returns a new revision number that is higher than `last`. It is a timestamp from this node's clock. */
+  /**
+   * Returns a new version number (revision) for a table's definition, which is higher than `last`. It is a timestamp
+   * from this node's clock.
+   */
   revisionAfter(last: number): number;
   /** Why {@link define} would be refused, as far as this node knows. */
   refusalOf(table: TableBucket): Outcome<never> | undefined;
@@ -41,8 +47,8 @@ export interface TableBuckets {
    */
   define(table: TableBucket, reply: Reply<unknown>): void;
   /**
-   * Deletes a table's bucket with its keys, and all its definitions up to `revision`, including those that have not
-   * reached this node yet.
+   * Deletes the bucket of a DynamoDB table, with its keys. Each definition of the table has a version number, and those
+   * up to `revision` are deleted too, even if they have not reached this node yet.
    */
   drop(bucket: string, revision: number, reply: Reply<unknown>): void;
 }

@@ -25,12 +25,17 @@ export class BackupPauses implements BackupPauseApi {
    */
   readonly #pauses = new Map<string, () => void>();
   /**
-   * The steps that wait for the pause to end: for each, the function that resumes it, and how long its request can
-   * wait.
+   * While the members take their snapshots for a backup, writes that tie several registers together, such as commits of
+   * transactions, are paused. These are the writes that are waiting: for each, the function that resumes it, and how
+   * long its request can wait.
    */
   readonly #held = new Map<() => void, Patience | undefined>();
   #running = 0;
-  /** The callbacks of `begin` calls that wait for the steps which are already running to end. */
+  /**
+   * For a backup, {@link begin} pauses the writes that tie several registers together, such as commits of transactions.
+   * It reports success only when the writes of that kind which were already running have ended. These are the callbacks
+   * of the `begin` calls that are still waiting for that.
+   */
   #beginning: (() => void)[] = [];
 
   constructor(
@@ -41,8 +46,9 @@ export class BackupPauses implements BackupPauseApi {
   }
 
   /**
-   * Abandons all pauses when the node stops. The waiting steps never run, and their requests are refused. The backup
-   * learns from {@link end} that its pause had already ended.
+   * Called when the node stops. Ends all pauses by which backups are holding back writes, such as commits of
+   * transactions. The writes that were held back never run, and their requests are refused. A backup learns from
+   * {@link end} that its pause had already ended.
    */
   #giveUp(): void {
     const held = [...this.#held.values()];

@@ -75,9 +75,11 @@ export class Cuts implements CutApi {
     const ended = yield* this.#round(id, "end", taken.keys());
     if (ended.size === 0) return fail("overloaded", "too many backups are beginning; try again");
 
-    // The snapshots fit together only if every process that sent a message to a member before that member's snapshot
-    // has taken part in all three rounds. Any other process sent no markers, the messages that make their receiver take
-    // its snapshot first. So it may have carried data from after one member's snapshot into another's.
+    // Check that the snapshots fit together. A member that has completed all three steps above (`prepare`, `take` and
+    // `end`) has sent *markers* after its snapshot: messages that make their receiver take its own snapshot before it
+    // handles anything else. Any other process may have sent none, and so may have carried data from after one member's
+    // snapshot into another's. So every process that a member has heard from before its snapshot must have completed
+    // all three steps.
     const members = [...ended.keys()];
     const replies = [...ended.values()];
     const marking = new Set(members.map((name) => instances.get(name)));
@@ -125,7 +127,10 @@ export class Cuts implements CutApi {
     this.markers = markers?.length === 0 ? undefined : markers;
   }
 
-  /** Sends one round of a cut to the named members, and returns the responses of those that completed it in time. */
+  /**
+   * Asks the named members to carry out one step of a cut (`prepare`, `take` or `end`). Returns the responses of those
+   * that completed the step in time.
+   */
   *#round(id: number, step: Cut["step"], names: Iterable<string>): Task<ReadonlyMap<string, CutReply>> {
     const { environment, peers } = this.#options;
     const message: Cut = { kind: "cut", cutId: id, step };

@@ -93,8 +93,10 @@ export class Boot {
         addressOf: (name) => memberTable.addressOf(name)?.address,
         isCaughtUp: () => options.catchUp.isDone(),
         ask: (name) => this.#ask(name),
-        // A claim of a later start normally needs a proof that is signed with the data directory's key. If the key was
-        // only created at this start, no such proof can be verified, so the claim is believed.
+        // Another member claims that this node has had a later start, so that its data directory is an old copy.
+        // Normally the member must prove that with a record of that start, signed with the secret key that is stored in
+        // the directory. But if this node has only created that key at the current start, it can verify no such proof,
+        // and so believes the claim.
         onClaim: () => {
           if (record.isKeyNew === true) this.disown(refusals.copied(self));
         },
@@ -160,17 +162,20 @@ export class Boot {
   }
 
   /**
-   * Asks the members that have not ruled it out yet whether they know of a later start of this node than the current
-   * one. A later start would mean that its data directory is an old copy.
+   * Asks other members whether they know of a later start of this node than the current one, which would mean that its
+   * data directory is an old copy. Members that have already said no are not asked again.
    */
   ask(): void {
     this.#check.ask();
   }
 
   /**
-   * Must be called for each member that gossips with this node, or responds to its question about this start. It notes
-   * that the member is up, and which process it runs. If that process was already running before this node's last stop,
-   * the cluster has not been copied as a whole.
+   * Must be called for each member that gossips with this node, or that responds when this node asks whether its data
+   * directory is an old copy. It notes that the member is up, and which process it runs.
+   *
+   * If this node already knew that process before its own last stop, it has rejoined its original cluster, and not a
+   * second one that was started from copies of all data directories. No copy of this node is then using its earlier
+   * actors, so it may go on using them.
    */
   hear({ name, instance, process }: Hello): void {
     const { actors, record } = this.#options;
@@ -258,9 +263,11 @@ export class Boot {
     if (confirmed) {
       this.#unproven = [];
       this.#writeRecord();
-      // The ids of new actors contain a number (`birth`) that is counted up from a random value. That value may now
-      // become a small one, unless the node has links to other sites. Over a link its writes could meet those of a copy
-      // of this cluster, so it keeps the large value, whose extra random bits keep the two clusters' actors distinct.
+      // Each new actor gets a serial number (`birth`), counted up from a random value. While the data directory could
+      // be an old copy, that value was very large, so that two copies would not create the same actors. The members
+      // have now ruled that out, so the node switches to a small value, which V8 can store as a 31-bit integer. A node
+      // with links to other sites keeps the large value, because over a link its writes could meet those of a copy of
+      // the whole cluster.
       return actors.proven(links.isEmpty ? smallBirth(environment.rng.fork("small births").float()) : undefined);
     }
     if (memberTable.members().length <= 1) return;

@@ -1,18 +1,22 @@
 /**
  * Finds out whether this node's data directory is an old copy, such as a restored snapshot (I55, decision 25). The
  * other members remember how often this node was started, and some also how far its data had advanced (ticks.ts), so
- * the node asks each of them.
+ * the node asks each of them whether it knows of anything later.
  *
- * It waits for every member that it can reach, because a single one may know better, and meanwhile sends none of its
- * records to others (I1152). Until half of them have also confirmed that they know of nothing later, it creates no dots
- * that it may have created before, and its "not found" does not count in a quorum. After three seconds it continues
- * anyway, because a cluster must be able to start when its other members are gone. Members that come back later are
- * still asked, and registers wait for their confirmation.
+ * The start is confirmed when two conditions hold:
+ *
+ * - Every member that this node can reach has responded, because a single one may know more than the rest. Until then,
+ *   the node sends none of its records to others (I1152).
+ * - At least half of all other members, reachable or not, have said that they know of nothing later.
+ *
+ * Until the start is confirmed, the node creates no dots that it may have created before, and its "not found" does not
+ * count in a quorum. After three seconds it continues anyway, because a cluster must be able to start when its other
+ * members are gone. Members that come back later are still asked, and registers wait for their confirmation.
  *
  * A member that knows of a later start sends the signed records of this node's starts before its response. Only a
- * process with this directory's key can have signed them (start-proof.ts), so a valid record of a later start makes
- * this node exit. A claim without such a proof only leaves the start unconfirmed: that member may be faulty, or may
- * have believed a faulty one (I165).
+ * process with this directory's secret key can have signed them (start-proof.ts), so a valid record of a later start
+ * makes this node exit. A claim without such a proof only leaves the start unconfirmed: that member may be faulty, or
+ * may have believed a faulty one (I165).
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -74,8 +78,9 @@ export class CloneCheck {
   }
 
   /**
-   * Whether at least half of the other members have confirmed that they know of no later start of this node, even if
-   * only after the timeout. True for a cluster's only member.
+   * Whether at least half of the other members have confirmed that they know of no later start of this node. A starting
+   * node waits only `limits.cloneCheckMs` for that, but confirmations that arrive afterwards count too. True for a
+   * cluster's only member.
    */
   get isConfirmed(): boolean {
     return this.#isConfirmed;
@@ -95,9 +100,10 @@ export class CloneCheck {
   }
 
   /**
-   * Whether this node may send its records to the member. Once the cluster has confirmed that the data directory is not
-   * an old copy, it may. If the wait has ended without that confirmation, only members that have responded get records.
-   * So a member that comes back is first asked whether it knows of a later start.
+   * Whether this node may send its records to the member. A starting node first asks all members whether they know of a
+   * later start of it, which would mean that its data directory is an old copy, and sends nothing while it waits for
+   * their responses. Once they have confirmed the start, it may send to anyone. If it has stopped waiting without that
+   * confirmation, it sends only to members that have responded to that question.
    */
   mayShareWith(name: string): boolean {
     return this.#isConfirmed || (!this.#isHearing && this.#answered.has(name));
@@ -111,8 +117,9 @@ export class CloneCheck {
     if (!this.#isHearing) return run();
     const what = "the other members to respond to this start";
     const heard = this.#progress.until(what, () => !this.#isHearing);
-    // The wait does not run in this class's scope, whose tasks are cancelled when the node stops. `run` must be called
-    // in that case too, because a request is waiting for it and needs a response.
+    // Wait for the members' responses or the timeout, but not as a task of `options.scope`, because those tasks are
+    // cancelled when the node stops. `run` must be called in that case too, since a client's request is waiting for it
+    // and needs a response.
     runTask(first(heard, sleep(this.#options.clock, withinMs, what)), run);
   }
 
@@ -186,8 +193,9 @@ export class CloneCheck {
     const others = this.#options.others();
     const isHeard = (name: string): boolean =>
       this.#answered.has(name) || (this.#unreached.has(name) && this.#unreached.get(name) === addressOf(name));
-    // Whether all members were heard is computed anew each time. A member that could not be reached may have come up
-    // since, and its response must then be waited for after all.
+    // Check whether every other member has either said if it knows of a later start of this node, or proved
+    // unreachable. An earlier result of this check is not reused: a member that was unreachable may have come up since,
+    // and its response must then be waited for after all.
     const areAllHeard = !this.#open || (others.every(isHeard) && isCaughtUp());
     if (areAllHeard) this.#isHearing = false;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;

@@ -30,13 +30,17 @@ export interface CopyGateOptions {
   readonly boot: Boot;
   readonly ticks: Ticks;
   readonly witness: Witness;
-  /** Makes this process exit, but does not mark its data directory as refused, so it can be started again. */
+  /**
+   * Called when this node has just started, and has met a copy of itself or of its cluster, for example at one of its
+   * seeds. It makes the process exit. Unlike `Boot.disown`, it stores nothing that would forbid starting on this data
+   * directory again.
+   */
   readonly onRefused: (reason: string) => void;
 }
 
 /**
- * The first protocol version whose handshake can contain the signed records (marks) of starts. Members of earlier
- * releases cannot read such a handshake.
+ * The first protocol version whose handshake can contain *marks*: the numbers and random ids of members' starts, each
+ * signed by the member that was started. Members of earlier releases cannot read such a handshake.
  */
 export const MARKS_PROTOCOL = 6;
 
@@ -58,9 +62,12 @@ export class CopyGate {
   }
 
   /**
-   * Returns the data for this node's handshake with `address`: the signed record of the last known start of other
-   * members, from which the receiver can tell whether this node knows a copy of it. Any member may have that address by
-   * now, so the records of many are included. Returns undefined if the receiver may be too old to read them.
+   * Returns the data for this node's handshake with `address`: for each other member, the signed number and id of the
+   * last start that this node knows of it. The receiver looks for its own, and so can tell whether this node has been
+   * working with another copy of the receiver's data directory.
+   *
+   * Any member may have that address by now, so many members are included. Returns undefined if the receiver's release
+   * may be too old to read the data.
    */
   marksFor(address: Address): Uint8Array | undefined {
     const { environment, membership, releases } = this.#options;
@@ -87,9 +94,9 @@ export class CopyGate {
     if (hello.marks === undefined) return undefined;
     const finding = this.#findingAbout(hello);
     // `knows-copy` means that the connecting member knows a start of this node that ran on another copy of its data
-    // directory. That member has also asked for this node by name (`sought`), so it has not just reached a foreign
-    // cluster through a seed. Unless the cluster has confirmed this node's start, this directory is therefore the
-    // outdated copy, and the node exits.
+    // directory. The member has also asked for this node by name (`sought`), so it regards this address as that of its
+    // own member, and has not merely tried a seed. Its cluster has therefore continued with the other directory. Unless
+    // other members have confirmed the current start, this directory is the outdated one, and the node exits.
     if (finding === "knows-copy" && hello.sought === environment.self && !boot.isConfirmed)
       boot.disown(refusals.copied(environment.self));
     if (finding === "second-process") this.#checkFirst(hello);
@@ -99,8 +106,11 @@ export class CopyGate {
 
   /**
    * Decides about an incoming connection from a member. Returns a reason for refusing it if another process of the same
-   * member is still connected. The exception is a handshake that contains signed records of starts (`marks`): its
-   * sender is told of the other process in the response instead (`answerTo`).
+   * member is still connected.
+   *
+   * A sender whose handshake has signed starts (`marks`) is not refused, because its release can read a finding in the
+   * response (`answerTo`). It learns of the other process from there, closes the connection itself, and looks for that
+   * process.
    *
    * Call this after all other checks, because an accepted connection is counted as open until it closes.
    */
@@ -119,9 +129,9 @@ export class CopyGate {
    * exits.
    */
   doubt(answer: Hello, remote: Remote | undefined): string | undefined {
-    // The response comes from a process with this node's own instance id, so there is nothing to judge yet. That
-    // process has only sent its authentication challenge, and will itself refuse the connection once this node has
-    // responded to the challenge.
+    // If the response to the handshake has this node's own instance id, this node has reached itself or a copy of
+    // itself. Do not close the connection here. The other end has so far only sent its authentication challenge, and
+    // will itself refuse the connection once this node has responded to that.
     if (answer.instance === this.#options.environment.identity.instance) return undefined;
     const address = remote?.address ?? "";
     const reason = this.#judge(answer, address);
@@ -132,8 +142,11 @@ export class CopyGate {
 
   /**
    * Called when the process at `address` has proved that it runs on a copy of this node's data directory. Of the two
-   * processes, only the one that has just started exits. If that is this node, its directory is also marked as refused
-   * for later starts, unless `address` is merely one of its seeds and not its own former address.
+   * processes, only the one that has just started exits. If that is this node, it normally also stores a record that
+   * forbids starting on this directory again.
+   *
+   * It stores none if `address` is one of its seeds and not its own former address. The mistake may then lie in the
+   * list of seeds, which can be corrected.
    */
   metTwin(address: Address, reason: string): void {
     const { environment, membership, boot, onRefused } = this.#options;
@@ -154,8 +167,10 @@ export class CopyGate {
     const isExpected = membership.memberTable.addressOfInstance(answer.instance)?.address === address;
     const isReplaced = starts.some((mark) => proof.isOfCopy(mark));
     if (isReplaced && finding !== "knows-copy" && (isExpected || !boot.isConfirmed)) {
-      // The other member knows a start of this node that ran on another copy of its data directory, and is itself no
-      // copy. So this node's own cluster has continued with that other directory, and this one is outdated.
+      // The other member knows a start of this node that ran on another copy of its data directory. But this node knows
+      // no such start of that member, so the two are not in separate clusters that were started from copies of all
+      // directories. They are in the same cluster, which has continued with this node's other directory. So this
+      // directory is outdated, and the node exits.
       boot.disown(refusals.copied(self));
       return refusals.copied(self);
     }
@@ -165,9 +180,11 @@ export class CopyGate {
       else this.#warn(reason);
       return reason;
     }
-    // Check whether two processes run as the same member: the other side may be connected to another process of this
-    // node, or this node to another process of the other side. The latter is not assumed if the response came from that
-    // member's known address, because the responding process must have replaced the one that was there.
+    // Check whether two processes run as the same member. There are two cases:
+    //
+    // - The member that has responded to this node's handshake is still connected to another process of this node.
+    // - This node is still connected to another process of that member. This does not count if the response came from
+    //   the member's known address. Only one process can listen there, so the earlier one must have ended.
     const second =
       finding === "second-process" ? self : !isExpected && this.#isSecond(answer) ? answer.name : undefined;
     if (second === undefined)
@@ -194,8 +211,9 @@ export class CopyGate {
   }
 
   /**
-   * Sends gossip to the member's known address, to find out whether its earlier process is still there. After a power
-   * cut, that process's connections look open until they are used.
+   * Called when a new process connects as a member whose previous process still has a connection open. Sends gossip to
+   * the member's known address, to find out whether the previous process is still there. After a power cut, its
+   * connections look open until they are used.
    */
   #checkFirst({ instance }: Hello): void {
     const { membership } = this.#options;
@@ -205,8 +223,9 @@ export class CopyGate {
 
   /**
    * Called when a member has reported that it is still connected to another process of this node. Contacts the address
-   * at which that process may be running, because only it can prove that this process runs on a copy of its data
-   * directory. This node has tried that at its start, but the other process may have been paused then.
+   * at which that other process may be running. If it runs on a copy of the same data directory, it can prove that with
+   * the directory's secret key, which no other member has. This node has tried that address at its start, but the other
+   * process may have been paused then.
    */
   #lookForFirst(): void {
     const { membership } = this.#options;
@@ -226,9 +245,12 @@ export class CopyGate {
 
   /**
    * Called when this node meets a copy of itself or of its cluster at `address`. Returns whether this node is the
-   * newcomer, the side that has just started and must exit. It is while the other members have not confirmed its start.
-   * It also is at its first contact with a seed or its former address, because other members may confirm the start
-   * before a slow seed has responded.
+   * newcomer, the side that has just started and must exit. That is so in two cases:
+   *
+   * - The other members have not confirmed this node's start yet.
+   * - This is the node's first contact with `address`, which is one of its seeds or the address that this node had
+   *   before its start. A node contacts those as it starts, but other members may confirm the start before a slow one
+   *   has responded.
    */
   #isNewcomerAt(address: Address): boolean {
     return !this.#options.boot.isConfirmed || (this.#isGreetedAtStart(address) && !this.#tried.has(address));
@@ -256,7 +278,12 @@ export class CopyGate {
     return writer.take();
   }
 
-  /** @throws MalformedError */
+  /**
+   * Decodes what a handshake says about members' starts and ticks. The result is empty if the handshake has no such
+   * data.
+   *
+   * @throws MalformedError if that data cannot be decoded
+   */
   #marksIn({ marks }: Hello): GreetingMarks {
     if (marks === undefined) return { finding: "none", starts: [], ticks: [] };
     return greetingMarks.read(new Reader(this.#options.environment.primitives.text, marks));

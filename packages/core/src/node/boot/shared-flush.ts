@@ -9,8 +9,9 @@ import type { MetaWrite, StorageError } from "../../ports/storage.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 
 /**
- * How long to wait for a batch of data to join, as a multiple of the duration of the last write. A client's next write
- * may come only after a few fsyncs on other members, whose disks are about as slow as this one.
+ * A small metadata record is held back until the node writes its next batch of data, so that both share one fsync. This
+ * is how long it may wait, as a multiple of the time that writing the last such record took. A client's next write may
+ * come only after a few fsyncs on other members, whose disks are about as slow as this one.
  */
 const FLUSHES_TO_WAIT = 4;
 const WAIT_MAX_MS = 3_000;
@@ -36,8 +37,9 @@ export class SharedFlush {
     const sinceMs = this.clock.monotonicMs();
     const attempt = (): Task<StorageError | undefined> => wait((done) => this.storage.applyBeside(record, done));
     let error = yield* attempt();
-    // The first attempt may have added this record to another caller's batch, and a full disk may have refused that
-    // batch only because of the other caller's data. So try the record once more, by itself.
+    // To share an fsync, the store may have added `record` to a batch that another part of the node was writing, such
+    // as a client's data. A full disk may have refused that batch only because of that data. So try `record` once more,
+    // by itself.
     if (error === "full") error = yield* attempt();
     this.#lastWriteMs = this.clock.monotonicMs() - sinceMs;
     return error;

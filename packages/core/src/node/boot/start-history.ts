@@ -25,9 +25,12 @@ export function encodeStartHistory(primitives: Primitives, starts: readonly Star
 }
 
 /**
- * Decodes the history of starts, which must end with the start number `lastBoot`. Returns none if the record is missing
- * or damaged, or if the start number has jumped since. Such a jump comes from `reinstate` or `restore`, by which the
- * operator declares that this directory is valid, whatever its copies have done.
+ * Decodes the stored numbers and random ids of this data directory's latest starts, by which the node recognizes starts
+ * that ran on other copies of the directory. Returns none if the record is missing or damaged.
+ *
+ * It also returns none if the history does not end with `lastBoot`, the number of the previous start. That happens when
+ * `reinstate` or `restore` has raised the number. The operator has then declared this directory valid, whatever its
+ * copies have done, so the history no longer matters.
  */
 export function decodeStartHistory(primitives: Primitives, outcome: ReadOutcome, lastBoot: number): StartMark[] {
   const bytes = outcome.kind === "found" ? unseal(primitives, startHistoryMetaName, outcome.value) : undefined;

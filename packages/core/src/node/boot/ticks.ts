@@ -40,8 +40,9 @@ export interface TicksOptions {
   /** Called when the member `witness` has proved that this node's disk was replaced by an earlier snapshot. */
   readonly onWentBack: (witness: string) => void;
   /**
-   * Called instead of `onWentBack` if the cluster has accepted a start of this node since its disk went back to an
-   * earlier snapshot. The node then keeps running, but may lack earlier writes.
+   * Called instead of `onWentBack` if this node's disk has gone back to an earlier snapshot, but that was noticed only
+   * after a start on that disk had been confirmed (or declared valid by the operator). The disk may by now hold the
+   * only copies of newer writes, so the node keeps running, although it may lack earlier ones.
    */
   readonly onLackingWrites: (witness: string) => void;
 }
@@ -95,8 +96,8 @@ export class Ticks {
   }
 
   /**
-   * Sends the last tick to each live witness (a member that keeps this node's ticks) that has not stored it yet,
-   * because it is new or has missed it. Call this in each round of gossip.
+   * Sends the last tick to each live witness (a member that keeps this node's ticks) that has not stored it yet. Such a
+   * member has only just become a witness, or has missed the message. Call this in each round of gossip.
    */
   look(): void {
     for (const name of this.#liveWitnesses())
@@ -105,8 +106,9 @@ export class Ticks {
   }
 
   /**
-   * Sends the last tick to all members that keep this node's ticks. Each responds with those that it has. So this also
-   * detects if the running process was resumed from a snapshot, together with its disk.
+   * Sends this node's last tick to all its witnesses. Each responds with the highest ticks that it has stored for this
+   * node. If one of those is ahead of this node's own, the node has gone back in time. So this also detects that the
+   * running process was resumed from a snapshot of its memory and disk.
    */
   sendToAll(): void {
     for (const name of this.#witnesses()) this.#options.scope.start(this.#send(name));
@@ -117,9 +119,9 @@ export class Ticks {
    * signed tick of this node (the counter of its data changes) that is ahead of the ticks on the disk. Returns false in
    * that case, and the node must exit.
    *
-   * The exception is a disk on which the cluster has accepted a later start since, because it may hold the only copies
-   * of newer writes. The node then keeps running, and fetches the lost writes from the other owners of its partitions
-   * (I1533).
+   * There is one exception. Suppose that the witness's tick is from start 5, and that start 6 has already run on the
+   * snapshot and was confirmed, because this witness was down. The disk may then hold the only copies of newer writes.
+   * So the node keeps running, and fetches the lost writes from the other owners of its partitions (I1533).
    */
   agreeWith(witness: string, marks: readonly TickMark[] = []): boolean {
     const { environment, proof, isAccepted, onWentBack, onLackingWrites } = this.#options;
@@ -132,9 +134,10 @@ export class Ticks {
       return false;
     }
     onLackingWrites(witness);
-    // The node now fetches all its partitions from the other owners, which restores the lost writes of every start
-    // before the accepted one. So forget the ticks of those starts, or the same loss would be found again. Setting
-    // `#covered` makes a new tick due, whose write removes them from the disk too.
+    // `accepted` is the number of this node's latest start that the members or the operator have declared valid, and
+    // the disk lacks writes from earlier starts. The node now fetches all its partitions from the other owners, which
+    // restores those writes. So forget the ticks of the earlier starts, or the same loss would be found again. Setting
+    // `#covered` to -1 makes the node store its ticks again soon, which removes those from the disk too.
     this.#earlier = this.#earlier.filter(({ boot }) => boot >= accepted);
     this.#covered = -1;
     return true;
@@ -218,9 +221,12 @@ export class Ticks {
 }
 
 /**
- * Whether a tick that another member has kept (`mark`) is ahead of this node's disk: it is higher than the last tick of
- * the same start, or belongs to a start that is missing between those on the disk. `own` has the last tick of each
- * start, sorted by start.
+ * Whether a tick that another member has kept (`mark`) shows writes that this node's disk lacks. `own` has the disk's
+ * last tick of each start, sorted by start. There are two such cases:
+ *
+ * - `mark` is higher than the disk's last tick of the same start.
+ * - `mark` is from a start that the disk has skipped, such as start 4 if the disk has 3 and 5. The disk then has none
+ *   of that start's writes.
  */
 function isAhead(mark: Tick, own: readonly Tick[]): boolean {
   const at = own.findIndex(({ boot }) => boot >= mark.boot);

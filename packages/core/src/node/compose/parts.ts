@@ -163,7 +163,8 @@ export class NodeParts {
     this.#onFatal = options.onFatal;
     storage.onFailed = () => this.#storageFailed();
 
-    // rpc
+    // Create the parts that all calls to other members need: deadlines, the byte budget for background work, and the
+    // tracking of calls in flight.
     this.deadlines = new Deadlines(clock);
     this.budget = new Budget(clock, this.jobs.scope("budget of background work"), environment.settings.memoryGauge);
     this.epochs = new InFlightEpochs(settings.messageLifeMs, clock.monotonicMs());
@@ -181,7 +182,7 @@ export class NodeParts {
     this.calls = new Calls(network, clock, this.epochs);
     const { deadlines, budget, epochs, calls } = this;
 
-    // membership
+    // Create the parts that know the cluster: its members, the buckets' settings, and each partition's owners.
     const starts = startsToReport(options.boot, options.start);
     this.buckets = new Buckets({
       environment,
@@ -238,7 +239,7 @@ export class NodeParts {
     this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
     const { boot } = options.boot;
 
-    // replica
+    // Create the parts that store this node's own copies of keys, with their indexes and deduplication records.
     this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor);
     this.states = new States(
       primitives,
@@ -344,7 +345,8 @@ export class NodeParts {
     const onUnreadable = (partition: number): void => reactions.foundUnreadable(this, partition);
     this.keyCount = new KeyCount({ clock, storage, replica, states, stats, tags, onUnreadable });
 
-    // consensus
+    // Create the parts of consensus that anti-entropy and rebalancing need too. The registers themselves are created
+    // further below.
     this.promises = promises;
     this.outbidding = new Outbidding({
       environment,
@@ -356,7 +358,8 @@ export class NodeParts {
       promises,
     });
 
-    // boot, handoff, tombstones
+    // Create the checks that the data directory is not an old copy. After them come hinted handoff, the garbage
+    // collection of tombstones, registers, backups and change streams.
     const scope = this.jobs.scope("ticks");
     const flush = new SharedFlush(clock, storage);
     this.witness = new Witness({ environment, scope, storage, flush, memberTable, marks: options.witnessed });
@@ -465,7 +468,8 @@ export class NodeParts {
 
     buckets.load();
 
-    // anti-entropy
+    // Create anti-entropy, which compares this node's Merkle trees with those of other owners, and repairs the keys
+    // that differ.
     this.repair = composeRepair(this.jobs, {
       environment,
       storage,
@@ -485,7 +489,7 @@ export class NodeParts {
       onTooMany: (partition) => this.rebalancing.transfers.resync(partition),
     });
 
-    // rebalancing
+    // Create the parts that move partitions between members when the ring changes.
     this.rebalancing = new Rebalancing({
       jobs: this.jobs,
       environment,
@@ -516,7 +520,7 @@ export class NodeParts {
       onLeftBefore: () => this.end("identity", memberTable.refusalOf(self, identity.instance) ?? ""),
     });
 
-    // requests
+    // Create read repair. The other parts that serve clients' requests are created in compose/requests.ts.
     this.repairWaits = new RepairWaits(settings.readRepairBytesMax);
     this.readRepair = new ReadRepair({ self, peers, placements, replica, states, notes: notes.copies });
   }

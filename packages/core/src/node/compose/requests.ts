@@ -71,8 +71,9 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   return { intake, coordinator, replicaService, sharedService };
 }
 
-// The functions from here on list each field of the dependency objects that they build, instead of using a spread.
-// Every request reads those objects, and V8 reads an object slowly if a spread created it.
+// The functions below build the objects through which the code for requests reaches its dependencies. They write out
+// every field, instead of using a spread (`...parts`). Every request reads those objects, and V8 reads an object slowly
+// if a spread created it.
 
 function coordinatorOf(
   parts: NodeParts,

@@ -40,9 +40,9 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     const { n, w } = buckets.config(bucket);
     const owners = Math.min(n, membership.memberTable.members().length);
     const needed = neededReplies(w, n, owners);
-    // The result is how many members a watcher may assume to have, and so to report, each write that it must not miss.
-    // That is W, but at most a majority, because a read from a majority can show a write that fewer than W replicas
-    // have.
+    // Return on how many members, at least, a write is stored once a client can know of it. Each of them reports the
+    // write to watchers. An acknowledged write is on W members. But a read from a majority can show a write before it
+    // is acknowledged, when fewer than W have it. So the result is at most a majority.
     return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);

@@ -1,7 +1,7 @@
 /**
  * Remembers which of this node's keys with siblings have a conflict that a person must resolve, and which merge by
- * themselves (I640). That depends on the bucket's rules and takes a merge, so writes do not work it out. A request for
- * a list merges some keys itself, and leaves the others to a sweep in the background.
+ * themselves (I640). That depends on the bucket's rules and takes a merge, so writes do not work it out. A request to
+ * list the keys with conflicts merges some keys itself, and leaves the others to a sweep in the background.
  */
 import { compute, NOT_COMPUTED } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";
@@ -51,17 +51,19 @@ const LIST_BUDGET: Readonly<Budget> = { merges: 512, ms: 400 };
 const TURN = { merges: 32, ms: 4 };
 const REST_FACTOR = 3;
 /**
- * Whether a key's siblings merge without a conflict is cached under the key's entry in the sorted index. That entry
- * identifies the versions only by the millisecond in which they were written, so a further write could still give an
- * identical entry. Nothing is therefore cached while one of the versions is younger than this.
+ * The node caches whether a key's siblings merge without a conflict, but only once all its versions are at least this
+ * old. The cache is keyed by the key's entry in the sorted index, which identifies versions only by the millisecond in
+ * which they were written. A further write in the same millisecond could leave that entry unchanged, and the cached
+ * result would then be used for different values.
  */
 const SETTLED_MS = 100;
 const NO_RULES: MergeRules = {};
 
 export class ConflictVerdicts {
   /**
-   * The verdicts, by a hash of the key's index entry and the bucket's rules. After a write or a change of rules the
-   * hash differs, so no verdict has to be invalidated.
+   * A cache of whether keys with siblings have a conflict: the time since which they have, or null if their siblings
+   * merge. It is keyed by a hash of the bucket's merge rules and of the entry that lists the key's versions in the
+   * sorted index. After a write or a change of rules that hash differs, so nothing has to be invalidated.
    */
   #known = new Map<number, number | null>();
   /**
@@ -82,8 +84,8 @@ export class ConflictVerdicts {
   }
 
   /**
-   * Returns the function by which one request for a list gets the verdicts on its keys. All calls of that function
-   * share one budget of work.
+   * Returns a function for one request that lists conflicts. Given keys with siblings, the function finds out for each
+   * whether the siblings merge or conflict. All its calls share one budget of merges and time.
    */
   forList(): (keys: readonly Disputed[]) => Task<readonly Verdict[]> {
     const budget = { ...LIST_BUDGET };

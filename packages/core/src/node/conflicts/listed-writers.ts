@@ -1,6 +1,7 @@
 /**
- * Finds the names of the writers for the conflicts on one page of the list. That takes a merge of each key, so the work
- * for a page is limited, to keep it from blocking the event loop (I1630).
+ * When an operator lists the keys with conflicts, this finds the names of the clients that wrote the conflicting
+ * values. That takes a merge of each key, so the work for one page of results is limited, to keep it from blocking the
+ * event loop (I1630).
  */
 import { computedHere } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";

@@ -1,6 +1,7 @@
 /**
- * The acceptor's role in consensus, which every owner of a partition has. It makes promises to candidates, reports the
- * state that it stores for a key, and votes for proposed states, by the rules in consensus/voting.ts.
+ * The acceptor's role in consensus, which every owner of a partition has. It makes promises to owners that want to
+ * become the proposer, reports the state that it stores for a key, and votes for proposed states, by the rules in
+ * consensus/voting.ts.
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { MalformedError } from "../../base/bytes.js";
@@ -44,8 +45,8 @@ const NOTHING: OwnerSaid = { kind: "nothing" };
 export const ABSTAINS: OwnerSaid = { kind: "abstains" };
 const NO_BODY = new Uint8Array();
 /**
- * Once the states in a response to `surveys` have reached this size, no further state is added. The requester is told
- * to ask for the remaining keys again.
+ * With a `surveys` message, another member asks this owner for its states of several registers. Once the states in the
+ * response have reached this size, no further state is added. That member is told to ask for the remaining keys again.
  */
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 

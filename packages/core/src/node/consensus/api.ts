@@ -70,8 +70,8 @@ export interface Outboxes {
  */
 export interface VotingRights {
   /**
-   * Whether this node may make promises for the partition, respond to a proposer's read round, and report that it has
-   * no record of a key.
+   * Whether this node may make promises for the partition, respond when a proposer reads a key's state from the owners,
+   * and report that it has no record of a key.
    */
   mayPromise(partition: number): boolean;
   /**

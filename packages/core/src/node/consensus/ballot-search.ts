@@ -211,8 +211,9 @@ function idOf({ operation }: Attempt): Uint8Array {
  * Whether the operation may have run in an earlier term, so that its receipt may be only in the journals of other
  * owners: this node may have missed rounds of that term.
  *
- * That is possible even for a first attempt, because the network can delay it until its own retry has run. So during
- * the first `OVERTAKEN_MS` of this node's term, the result can be true for first attempts too.
+ * That is possible even for a first attempt, because the network can delay it until after its own retry has run. Such a
+ * delay is assumed to last at most `OVERTAKEN_MS`. Once this node's term is older than that, any retry that has
+ * overtaken a first attempt ran in this term, and this node has its receipt.
  */
 function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attempt): boolean {
   let last: Place | undefined;
@@ -224,11 +225,11 @@ function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attem
 
 /**
  * Whether it is certain that no receipt of this operation is among the old receipts that the owners have dropped from
- * their journals.
+ * their journals. That is so if the operation can only have run after the newest dropped receipt of its register.
  *
  * Each of the `horizons` is the time up to which one owner may have dropped receipts, of any register. For this
- * register, an earlier time may apply: a receipt gets into the journal only by leaving the register's state, so none of
- * its dropped receipts is newer than the last one that left.
+ * register, an earlier time may be known. A receipt is first kept in the register's state, and only later moves to the
+ * journal. So no dropped receipt of the register is newer than the last one that has moved.
  */
 function areHarmless(horizons: readonly MadeBy[], { base, setting }: Round, attempt: Attempt): boolean {
   if (horizons.length === 0) return true;

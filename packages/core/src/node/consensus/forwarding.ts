@@ -52,8 +52,11 @@ const PROPOSER_SHARE = 0.9;
 const NOT_SEEN = new Uint8Array();
 /**
  * The response to a forwarded operation on a table of the DynamoDB API, if the sender has a newer definition of that
- * table than this proposer. No term was outranked, but the kind `outranked` makes the sender pause and then try this
- * same owner again, rather than another one.
+ * table than this proposer. The sender should pause until the definition has arrived here, and then try this same owner
+ * again.
+ *
+ * The kind `outranked` normally means that another owner has begun a higher term. It is used here only because senders
+ * react to it in that way, whereas other failures make them try another owner.
  */
 const BEHIND: Ending = {
   kind: "outranked",

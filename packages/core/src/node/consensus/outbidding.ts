@@ -20,9 +20,11 @@ import type { Peers } from "../rpc/peers.js";
 import type { Promises } from "./promises.js";
 
 /**
- * The result of an attempt to end all earlier terms of a partition, by making every owner store a higher promise:
+ * An owner that has lost data copies the partition from the other owners, and ends all its earlier terms by making
+ * every owner store a higher promise. This is the result of trying to end them:
  *
- * - `outbid`: the terms have ended. States that this node copied before that may be out of date.
+ * - `outbid`: the terms have ended. Until that moment they could still commit writes, so anything that this node had
+ *   copied earlier may be out of date.
  * - `needless`: no owner had promised anything, so there cannot have been any votes.
  * - `failed`: an owner did not respond, or has a different assignment.
  */
@@ -42,9 +44,9 @@ const ANSWER_TIMEOUT_MS = 2_000;
 const YEAR_2020_MS = 1_577_836_800_000;
 
 /**
- * Derives the round number of a term from the clock: the seconds since 2020. New terms begin much less often than once
- * a second, so this is higher than every round used so far. It is capped, so that a clock that is far ahead still
- * leaves room for later rounds.
+ * Within one epoch of a partition, terms are ordered by a number, their `round`. This derives such a number from the
+ * clock: the seconds since 2020. New terms begin much less often than once a second, so the result is higher than the
+ * number of every term so far. It is capped, so that a clock that is far ahead still leaves room for later terms.
  */
 export function roundAt(wallMs: number): number {
   return Math.min(2 ** 31, Math.max(0, Math.floor((wallMs - YEAR_2020_MS) / 1000)));
@@ -83,9 +85,9 @@ export class Outbidding {
   }
 
   /**
-   * Reports a fault if most of a partition's owners, including this node, have lost their data, so that acknowledged
-   * writes may be gone. A node that starts with an empty data directory does not ask for the operator's consent, so the
-   * operator is told afterwards (I485).
+   * Alerts the operator (with the fault `majority-lost`) if most of a partition's owners, including this node, have
+   * lost their data. Acknowledged writes to its registers may then be gone. A node with an empty data directory resumes
+   * its role without asking anyone whether that loss is acceptable, so the operator must be told afterwards (I485).
    */
   #reportLoss(partition: number, emptied: readonly string[]): void {
     const { environment, memberTable, placements, buckets } = this.#options;
@@ -97,9 +99,12 @@ export class Outbidding {
   }
 
   /**
-   * Handles another owner's request to report this node's promise (`round` is 0), or to raise it. `instance` identifies
-   * the requester's data directory. The request is refused until this node knows that instance as a member, because
-   * only then does it reject the older instance that the requester has replaced.
+   * Handles a request from an owner that has lost data, and wants to end the partition's earlier terms. If `round` is
+   * 0, this node only reports its promise. Otherwise it first raises its promise to the term with that number.
+   *
+   * `instance` is the requester's instance id, which is new if it has replaced a member of the same name. The request
+   * is refused until this node knows that instance as a member. Until then it would still accept messages from the
+   * replaced instance, which could thus go on taking part in consensus.
    */
   handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
     const { memberTable, fence, promises, placements } = this.#options;

@@ -129,9 +129,10 @@ export class Owners {
   }
 
   /**
-   * Sorts other members by how busy they are with this node's surveys, the least busy first. Readers in the same turn
-   * of the event loop thereby choose the same owner and share one message, and an owner that has stalled delays only a
-   * few of them.
+   * Sorts other members for a read of a register, so that the best one to ask comes first. That is one for which a
+   * message with requests for registers' states (*surveys*) is already being collected, and otherwise the one with the
+   * fewest such messages still unanswered. Reads in the same turn of the event loop thereby share one message, and an
+   * owner that has stalled delays only a few of them.
    */
   leastSurveyedFirst(members: string[]): string[] {
     const { calls } = this.#surveys;

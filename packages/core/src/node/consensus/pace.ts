@@ -14,8 +14,9 @@ import type { Stalls } from "./stalls.js";
  */
 const ROUNDS = 3;
 /**
- * The bounds of the time for which a node waits for a proposer. The minimum is short enough to replace a dead proposer
- * within two seconds. After a slow round the time decays, and is back at the minimum within 12 s.
+ * The bounds of the time for which a node waits for a proposer before it tries another owner. The minimum is short
+ * enough to replace a dead proposer within two seconds. A slow response raises the time, which then decays, and is back
+ * at the minimum within 12 s.
  */
 const PATIENCE_MS = { min: 700, max: 5_600 };
 const HALF_LIFE_MS = 4_000;
@@ -36,15 +37,16 @@ export class Pace {
   }
 
   /**
-   * Records that an owner has finished work that began at `sinceMs`, and raises the timeout for proposers if that took
-   * long. Do not call it for a request that got no response, because that owner may be dead rather than slow.
+   * Records that an owner has finished a step of consensus, such as an operation or a vote, that began at `sinceMs`. If
+   * that took long, this node from now on waits longer for a proposer's response before it tries another owner. Do not
+   * call it for a request that got no response, because that owner may be dead rather than slow.
    */
   worked(sinceMs: number): void {
     const nowMs = this.clock.monotonicMs();
     const neededMs = Math.min(PATIENCE_MS.max, ROUNDS * (nowMs - sinceMs));
     if (neededMs <= PATIENCE_MS.min || neededMs <= this.patienceMs) return;
-    // Do not raise the timeout if this process itself was just paused: the long delay then says nothing about the speed
-    // of the owners.
+    // The step that began at `sinceMs` took long, which normally makes this node wait longer for proposers. But if this
+    // process itself was just paused, the duration says nothing about the speed of the owners, and is ignored.
     if (this.stalls.stalledMs(nowMs) > 0) return;
     this.#raisedMs = neededMs;
     this.#raisedAtMs = nowMs;

@@ -12,9 +12,11 @@ import type { Registers } from "./registers.js";
 export type Done = Extract<Answer, { kind: "done" }>;
 
 /**
- * The failure for an operation whose function declined to change the register, and only returned its content (the
- * response `shown`). Unlike a function's refusal, this leaves no receipt, so the caller may try again with another
- * argument and the same idempotency key.
+ * An operation's function can decide not to write, and only return the register's current content (an answer of the
+ * kind `shown`). The caller then gets this failure.
+ *
+ * A function can also refuse with an error. That is stored in a receipt, so that retries get the same error. This
+ * failure leaves no receipt, so the caller may try again with another argument and the same idempotency key.
  */
 const DECLINED = fail("condition-failed", "the key is not as this operation expects it");
 

@@ -47,8 +47,8 @@ const PAUSE_MS = 10;
 const PAUSE_MS_MAX = 200;
 /**
  * After an attempt at one proposer has failed, the operation is sent to another owner only if enough time remains: at
- * least this fraction of the time that remained when that attempt began. A proposer that times out reports that when a
- * tenth remains (forwarding.ts), so no other owner is tried then.
+ * least this fraction of the time that remained when that attempt began. A proposer is given nine tenths of that time
+ * (forwarding.ts). So if it uses them up and reports a timeout, too little remains, and no other owner is tried.
  */
 const TAKEOVER_SHARE = 1 / 5;
 const NOBODY: readonly string[] = [];

@@ -27,8 +27,8 @@ export interface PhasesOptions {
 }
 
 /**
- * What a read round or a proposal is about: the proposer's term, the key, and the operations whose traces record the
- * calls.
+ * What a proposer needs in order to read a key's state from its owners, or to propose a new one: its term (`tenure`)
+ * and the key. `jobs` are the operations for which it does so. The messages to the owners are recorded in their traces.
  */
 export interface Subject {
   readonly tenure: Tenure;

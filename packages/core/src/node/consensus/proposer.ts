@@ -80,8 +80,9 @@ export class Proposer {
   dismissWrites(bucket: string): void {
     const { environment, buckets } = this.#options;
     if (isTableBucket(bucket)) return;
-    // If a consistent bucket of this name exists again, this node has learned of the deletion late, and a queued write
-    // may be meant for either bucket. Only the node that sent the write knows which, so it is told to retry.
+    // The bucket was deleted, but a strongly consistent bucket of the same name may already have been created again, if
+    // this node has learned of the deletion late. A queued write may then be meant for the old bucket or for the new
+    // one. Only the node that sent the write knows which, so that node is told to retry.
     const isBack = isConsistentKind(buckets.kindOf(bucket));
     const why = isBack ? ownRetryReason(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
     const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
@@ -195,8 +196,9 @@ export class Proposer {
     // the key in this term. That proposal is chosen, or the term would have ended. So it is enough to confirm with a
     // majority of the owners that no higher term has begun.
     //
-    // Proposing the same state again would give it a new ballot, and concurrent readers would then find no majority
-    // that agrees on one. That cost is worth paying only if an owner has missed the last proposal (`hasLaggard`).
+    // The same state is proposed again only if an owner has missed the last proposal (`hasLaggard`), to bring that
+    // owner up to date. It is avoided otherwise, because the state would get a new ballot. Until the owners have stored
+    // that, concurrent readers would find no majority with the same ballot, and would have to ask the proposer.
     phases.survey(subject, found, (highest, hasLaggard) => {
       if ("failure" in highest) end(highest);
       else if (hasLaggard && terms.of(key.partition) === tenure) accept();
@@ -215,8 +217,9 @@ export class Proposer {
     const outboxes = this.#options.outboxes();
     const { earliestMs, latestMs } = time(wallMs);
     const isAgeInDoubt = membership.ageDoubtMs > 0;
-    // If this register is a transaction's record, retries of that transaction are recognized only while it exists. So
-    // do not treat it as expired while the members' clocks may disagree about its age.
+    // A transaction's record is a register with an expiry time, and retries of the transaction are recognized only as
+    // long as that record exists. If a member whose clock was far behind has written it, it appears to expire too
+    // early. So while that is possible (`isAgeInDoubt`), such a record is not treated as expired.
     const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
     return new Round(base, {
       wallMs,
@@ -243,8 +246,9 @@ function weightOf(work: Work | undefined): number {
 }
 
 /**
- * Applies as many of the queued jobs as fit into one round, removes them from the queue, and returns them with their
- * results. `computed` is the result that a worker has already computed for the first job, if any.
+ * Applies as many of the operations (*jobs*) in a register's queue as fit into one round, removes them from the queue,
+ * and returns them with their results. `computed` is the result that a worker has already computed for the first
+ * operation, if any.
  */
 function applyWaiting(
   line: Line,

@@ -67,7 +67,11 @@ export class Registers implements RegisterAccess {
     repeats: 0,
     unsettled: 0,
   };
-  /** Set after construction, like `outboxes`, because transactions and streams are themselves built on registers. */
+  /**
+   * Handles the reads and writes that find a transaction's intent on their key. Like `outboxes`, which publishes
+   * changes to streams, it is set after construction, because transactions and streams are themselves built on
+   * registers.
+   */
   intents!: Intents;
   outboxes!: Outboxes;
   readonly answers: Answers;
@@ -171,7 +175,8 @@ export class Registers implements RegisterAccess {
         done(answer.kind === "refused" ? { ok: false, failure: answer.failure } : ok(answer.seen ?? NO_REGISTER));
       });
     });
-    // The reader needs a timeout of its own, because it also waits for this node's own disk, which may hang.
+    // `reader` reads the key directly from its owners. Its calls to other members time out by themselves, but it also
+    // waits for this node's own disk, which may hang. So set a timer for the whole read.
     const { deadlines, environment } = this.#options;
     const deadline = deadlines.at(
       Math.min(deadlineAtMs, environment.clock.monotonicMs() + limits.fallbackAfterMs),
@@ -195,9 +200,10 @@ export class Registers implements RegisterAccess {
       case "prepare":
       case "surveys":
       case "accepts": {
-        // Measure how long this node takes to respond to another member's proposer. If that is slow, for example
-        // because of the disk, other nodes may be slow too. This node then waits longer for proposers from now on,
-        // without first having one of its own operations time out.
+        // Measure how long this node takes to respond to another member's proposer. A proposer depends on such
+        // responses from the owners. So if they are slow, for example because of the disks, proposers are slow too, and
+        // replacing one would not help. This node then waits longer for proposers, without first having one of its own
+        // operations time out.
         const askedAtMs = this.#options.environment.clock.monotonicMs();
         return this.#acceptor.handle(message, from, (answers) => {
           this.#parts.pace.worked(askedAtMs);

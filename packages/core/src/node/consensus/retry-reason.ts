@@ -38,8 +38,9 @@ export function retryReasonOf(
 }
 
 /**
- * Builds the failure for a member that cannot act as the proposer, because it has itself refused or not responded.
- * `kind` says which.
+ * Builds the reason for retrying an operation on a register, for the case that the obstacle is the would-be proposer,
+ * `member`, and not the other owners. `kind` says what is wrong with that member, for example that its disk is full, or
+ * that it has not responded.
  */
 export function ownRetryReason(member: string, { kind }: Pick<Heard, "kind">): RetryReason {
   return retryReasonOf([[member, kind]]);

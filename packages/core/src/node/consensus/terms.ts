@@ -37,8 +37,8 @@ export interface TermsOptions {
   readonly stats: ConsensusStats;
   readonly boot: { readonly isFirst: boolean };
   /**
-   * The scope in which this node catches up on partitions in the background. When the scope is stopped, all of this
-   * node's terms end.
+   * The group of background tasks, cancelled together, in which a proposer merges its partition from the other owners.
+   * When the group is stopped, all of this node's terms end.
    */
   readonly scope: Scope;
   /** Merges another member's copy of a partition into this node's, and returns whether that succeeded. */
@@ -46,8 +46,9 @@ export interface TermsOptions {
 }
 
 /**
- * After this many read rounds in one term, the proposer catches up: it merges the whole partition from the other
- * owners, after which it needs no more read rounds. That compares all keys, so it is not worth doing for fewer.
+ * A new proposer may lack a key's latest state, so it reads the key from a majority of the owners before it first
+ * proposes for it. After this many such reads in one term, it merges the whole partition from the other owners, and
+ * then needs no more of them. That merge compares all keys, so it is not worth doing for fewer reads.
  */
 const CATCH_UP_AFTER = 3;
 const CATCH_UP_PAUSE_MS = 5_000;
@@ -55,7 +56,11 @@ const CATCH_UP_PAUSE_MS = 5_000;
 /** A term that this node has won: while it lasts, this node is the partition's proposer. */
 export class Tenure {
   #n = 0;
-  /** The owners, among `electorate.readers`, that are known to have promised this term. */
+  /**
+   * The owners that are known to have promised this term. Only those that serve the partition's reads
+   * (`electorate.readers`) are tracked, because a new owner that is still receiving the data does not count toward
+   * winning a term.
+   */
   readonly promised = new Set<string>();
   /**
    * Whether this node has merged the partition from every other owner, each after that owner had promised this term.
@@ -64,8 +69,9 @@ export class Tenure {
   isCaughtUp = false;
   readRounds = 0;
   /**
-   * The earliest time, on the monotonic clock, at which this node may begin to merge the partition from the other
-   * owners. It is Infinity once that has begun, and is set to a later time after a failure.
+   * A proposer can merge its whole partition from the other owners, so that it no longer has to read each key from a
+   * majority before it proposes. This is the earliest time, on the monotonic clock, at which that merge may begin. It
+   * is Infinity once the merge has begun, and is set to a later time after a failure.
    */
   catchUpAtMs = 0;
   stopCatchUp: Cancel | undefined;

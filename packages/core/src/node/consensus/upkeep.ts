@@ -35,8 +35,8 @@ export interface UpkeepOptions {
 interface Unfinished {
   readonly entry: Uint8Array;
   /**
-   * How many of the periodic background checks have found that the register still has its intent or its unpublished
-   * outbox.
+   * Every few seconds, a node checks for registers in which an intent or an unpublished outbox was left behind. This is
+   * how many of those checks have found the register that `entry` names.
    */
   looks: number;
 }
@@ -68,9 +68,11 @@ export class Upkeep {
    */
   readonly #unfinished = new Map<string, Unfinished>();
   /**
-   * Set when `#unfinished` has all of the sorted index's entries for registers with an intent or an outbox. The value
-   * is the index's `Build` at that time, which is replaced if the index is lost. Undefined if the map may lack entries,
-   * so that the next periodic check must scan the index.
+   * The map `#unfinished` is a copy in memory of the sorted index's entries for registers with an intent or an outbox.
+   * This field is undefined if that copy may lack entries, so that the index must be scanned to fill it.
+   *
+   * Otherwise it is the `Build` object that stood for the sorted index when the copy was filled. That object is
+   * replaced if the index is lost, so comparing it also shows when the copy must be filled again.
    */
   #loaded: Build | undefined;
   readonly #scope: Scope;
@@ -191,9 +193,10 @@ export class Upkeep {
       if (this.#reading >= READS_AT_ONCE) return;
       this.#waiting.delete(hash);
       this.#reading++;
-      // Read through the proposer, so that a consensus round runs. The state that this node stores, for example with an
-      // intent, may never have been chosen. A round replaces it with the chosen state, whereas a direct read from the
-      // owners would leave it in place.
+      // Read the register through its proposer, so that a consensus round runs. This node may store a state, for
+      // example with an intent, that was proposed but never chosen, and would then find that intent again at every
+      // check. A round replaces such a state with the chosen one, whereas a direct read from the owners would leave it
+      // in place.
       registers.run(
         id,
         { function: READ, argument: undefined },

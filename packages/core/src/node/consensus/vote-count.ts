@@ -12,14 +12,20 @@ export class VoteCount implements Listener {
   #done: ((voteCount: VoteCount) => void) | undefined;
   /** For each member that has not agreed, the kind of its response. */
   #refusals: Map<string, Heard["kind"]> | undefined;
-  /** The highest promise with which an owner has refused the request. */
+  /**
+   * An owner refuses a proposer's request if it has promised a higher term, and names that term in its response. This
+   * is the highest term that any owner has named.
+   */
   outrankedBy: Term | undefined;
   /**
    * The state with the highest ballot that an owner has reported. Its `body` is empty if the requester already has that
    * state.
    */
   highest: { readonly ballot: Ballot; readonly body?: Uint8Array } = { ballot: NO_BALLOT };
-  /** Whether some owner has reported anything other than a vote for the state that the requester has. */
+  /**
+   * When a proposer reads a key's state from the owners: whether one of them has responded with anything other than a
+   * vote for the state that the proposer itself has.
+   */
   hasLaggard = false;
   /** Called for each member that agrees, even after the outcome is decided. */
   onAgreed: ((member: string) => void) | undefined;

@@ -27,9 +27,12 @@ export class OwnVotingRights implements VotingRights {
   }
 
   /**
-   * Whether this node may vote in the partition. Besides an owner that may promise, a new owner may vote while it is
-   * still receiving the data, because it has no earlier votes to lose. That is safe: during the transfer, a state is
-   * chosen only if a majority of the old owners votes for it too.
+   * Whether this node may vote in the partition. Its data directory must be confirmed not to be an old copy, and it
+   * must be an owner that has all of the partition's data.
+   *
+   * The exception is a new owner, which may vote while it is still receiving the data, because it cannot have lost
+   * earlier votes. That is safe: during the transfer, a state is chosen only if a majority of the old owners votes for
+   * it too.
    */
   mayVote(partition: number): boolean {
     if (this.mayPromise(partition)) return true;

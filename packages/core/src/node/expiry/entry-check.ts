@@ -48,8 +48,9 @@ export class EntryCheck {
   readonly #hasSought = new Signal();
 
   /**
-   * Starts the background search for stale index entries right away, without waiting for the node to start. Such
-   * entries arise when a write replaces a damaged record, which can happen even before then.
+   * Starts the background search for stale entries in the sorted index: entries about expiries and conflicts that their
+   * key's record no longer has. They stay behind when a write replaces a damaged record. That can happen before the
+   * node has fully started, so the search is started here in the constructor.
    */
   constructor(options: EntryCheckOptions, scope: Scope) {
     this.#options = options;
@@ -60,8 +61,9 @@ export class EntryCheck {
   }
 
   /**
-   * Schedules the removal of the expiry and conflict entries of a damaged record that was replaced. Those entries are
-   * sorted by times that can no longer be read from the record, so only a scan of all such entries finds them.
+   * Called when a key's damaged record was replaced. Schedules the removal of the old record's entries about expiries
+   * and conflicts from the sorted index. Those entries are sorted by times that can no longer be read from the record,
+   * so only a scan of all such entries finds them.
    */
   search({ hash }: KeyId): void {
     if (this.#sought.size < SEARCH.keysMax) this.#sought.add(hash);
@@ -106,8 +108,10 @@ export class EntryCheck {
         pauseMs += SEARCH.msForEntry;
         if (sought.has(key.hash)) yield* this.removeIfStale(key, entry);
       }
-    // Have the expired keys and conflicts counted again, even if no entry was removed. They are counted from the index
-    // entries, and an entry that both the damaged record and its replacement have was counted twice.
+    // The keys in `sought` had damaged records, which were replaced. The node counts expired keys and conflicts by the
+    // index entries that writes add and remove. A replacement adds all its entries, because the damaged record's cannot
+    // be read, so an entry that was already there has been counted twice. Therefore count again, even if no entry was
+    // removed.
     onMended();
     yield* this.#pacing.rest(Math.round(pauseMs), "further keys to search for");
   }

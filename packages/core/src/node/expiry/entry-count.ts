@@ -1,6 +1,7 @@
 /**
- * Counts expired keys and conflicts, which the store's own key index does not know. It adds up their entries in the
- * sorted index as their times pass, without reading any record (I568).
+ * Counts expired keys and conflicts, which the store's index by hash does not know. It adds up their entries in the
+ * sorted index, without reading any record (I568). A conflict's entry is counted at once, and an expiry's entry when
+ * its time has come.
  */
 import { BucketNames } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
@@ -25,9 +26,9 @@ export class EntryCount {
   readonly #names: BucketNames;
   readonly #scope: Scope;
   /**
-   * The `Scope` of the background task whose counts of expired keys and conflicts the node currently reports. When they
-   * are counted again from scratch, this task keeps its counts up to date until the new one has caught up with the
-   * present.
+   * A background task counts the expired keys and conflicts, by first reading all past entries in the sorted index, and
+   * then following new ones. This is the `Scope` of the task whose counts the node currently reports. To count again
+   * from scratch, a second task is started, which replaces this one only when it has read all past entries.
    */
   #shown: Scope | undefined;
   #isCounting = false;
@@ -69,7 +70,8 @@ export class EntryCount {
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);
-        // Have a register's expired value deleted only if it expires after this count has caught up with the present.
+        // This task counts expired keys. It first reads the entries of all past expiries, and then becomes `#shown` and
+        // follows new ones as they happen. Only for those new ones does it have a register's expired value deleted.
         // Values that expired earlier are left to the garbage collection of tombstones, because just after a restart
         // the other owners may not be known yet.
         if (this.#shown === scope && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
@@ -97,9 +99,10 @@ export class EntryCount {
     partitions.set(partition, counts);
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
     if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
-    // A key gets these three properties, which all concern concurrent versions, from its entry in the space `open`. An
-    // expiry can only end them, for example when one of two siblings expires. So an expiry's entry (`open` is
-    // undefined) counts with the opposite sign.
+    // Update the bucket's three counts of keys with concurrent versions: `conflict`, `disputed` and `hidden`. A key's
+    // entry in the space `open` adds the key to such a count. An entry for an expiry (`open` is undefined) takes it out
+    // again, for example when one of two siblings expires. So the first kind of entry is added, and the second is
+    // subtracted.
     for (const trait of ["conflict", "disputed", "hidden"] as const)
       if ((bits & traits[trait]) !== 0) counts.add(bucket, trait, open === undefined ? -by : by);
   }

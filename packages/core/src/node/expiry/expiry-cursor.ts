@@ -30,17 +30,17 @@ export interface CursorTask {
   readonly afterMs: number;
   readonly onPassed: (entry: Uint8Array) => void;
   /**
-   * Called when a write adds or removes an index entry whose expiry time the cursor has already passed. `onPassed` is
-   * not called for such an entry any more.
+   * An `ExpiryCursor` calls `onPassed` for each expiry entry of the sorted index when its time has come. This is called
+   * instead when a write adds or removes an entry whose time the cursor has already passed.
    */
   readonly onChange?: (entry: Uint8Array, isAdded: boolean) => void;
-  /** Called each time the cursor has reported all entries that are due by now. */
+  /** Called each time the `ExpiryCursor` has called `onPassed` for all entries whose expiry time has come. */
   readonly onCaughtUp?: () => void;
 }
 
 /**
- * How often the cursor compares the clock with the next expiry. It polls instead of setting a timer, because the
- * cluster's time may jump.
+ * How often an `ExpiryCursor`, which reports values as they expire, compares the clock with the next expiry time. It
+ * polls instead of setting a timer, because the cluster's time may jump.
  */
 const LOOK_MS = 250;
 /**
@@ -53,9 +53,9 @@ const PAUSE_FOR_SEEK_MS = 2;
 export class ExpiryCursor {
   readonly #pacing: Pacing;
   /**
-   * The cursor has reported all index entries whose expiry time is `#doneMs` or earlier. Its current pass over the
-   * index reports those with later times up to `#untilMs`, and has done so for the entries that sort before the
-   * position `#cut`.
+   * How far this object has got in reporting the sorted index's expiry entries to `task.onPassed`. It has reported all
+   * entries whose expiry time is `#doneMs` or earlier. Its current pass over the index reports those with later times
+   * up to `#untilMs`, and has done so for the entries that sort before the position `#cut`.
    */
   #doneMs: number;
   #untilMs: number;
@@ -66,8 +66,9 @@ export class ExpiryCursor {
    */
   #nextMs = Infinity;
   /**
-   * The entries that writes have added or removed during the running read of the index, which may or may not reflect
-   * those writes. The value is undefined for a removed entry.
+   * The expiry entries that writes have added to or removed from the sorted index while a read of that index is
+   * running. The read may or may not reflect those writes. The map goes from an entry's text form to the entry if it
+   * was added, and to undefined if it was removed.
    */
   #changed: Map<string, Uint8Array | undefined> | undefined;
   readonly #hasExpiry = new Signal();
@@ -127,9 +128,10 @@ export class ExpiryCursor {
   }
 
   /**
-   * Reads the sorted index from the position `#cut` on, and reports the entries whose expiry time is at most
-   * `#untilMs`, unless they were reported before. Returns how often it had to seek past other entries, or undefined if
-   * the index could not be read.
+   * Continues the current pass over the sorted index from the position that it has reached (`#cut`). It reports the
+   * entries whose expiry time is at most `#untilMs`, unless they were reported before, and seeks past those that were,
+   * or that expire later. Returns the number of seeks, by which the caller lengthens its pause before the next pass.
+   * Returns undefined if the index could not be read.
    */
   *#pass(): Task<number | undefined> {
     const { order } = this.parts;

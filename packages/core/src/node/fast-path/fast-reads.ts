@@ -58,13 +58,14 @@ export interface FastReadsOptions {
  */
 const DIFFERING_MAX = 4_096;
 /**
- * A read normally asks only as many owners as its quorum needs. It asks all of them if no read has done so for this
- * long. So on a node with few reads, every read compares all replicas.
+ * A read normally asks only as many owners as its quorum needs. It asks all owners of its key if no read on this node,
+ * of any key, has asked all owners for this long. So on a node with few reads, every read compares all replicas.
  */
 const ASK_ALL_AFTER_MS = 10;
 /**
- * After `reads` reads that did not ask all owners, a node counts as busy, and a read asks all owners only every
- * `askAllAfterMs`. At the usual interval, the extra messages would cost a tenth of its throughput.
+ * To notice stale replicas, one read in every `ASK_ALL_AFTER_MS` asks all owners of its key, and not just a quorum. On
+ * a busy node, those extra messages would cost a tenth of the throughput. So once `reads` reads have begun since the
+ * last one that asked all owners, the longer interval `askAllAfterMs` applies.
  */
 const BUSY = { reads: 16, askAllAfterMs: 100 };
 const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
@@ -136,9 +137,10 @@ export class FastReads<O extends Order> {
     const { calls } = this;
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
-    // A node with many reads prefers the owner that last asked it for digests: that process is awake, and is sending
-    // messages to this node anyway. There is no such preference while keys are waiting for a repair (`#differing`), so
-    // that the copies of all owners get compared.
+    // Choose the one other owner that this read asks. A node with many reads prefers the owner that last asked it for
+    // digests: that process is awake, and is sending messages to this node anyway. But then the remaining owners are
+    // rarely asked. So while keys with differing replicas are waiting for a repair (`#differing`), there is no
+    // preference, and reads compare the copies of the remaining owners too.
     const partner = isBusy && this.#differing.size === 0 ? this.options.sharedService.lastReader : undefined;
     for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;

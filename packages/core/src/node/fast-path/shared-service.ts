@@ -25,7 +25,7 @@ export interface SharedServiceOptions {
 
 export class SharedService {
   readonly #options: SharedServiceOptions;
-  /** The member that most recently asked this node for digests. */
+  /** The member that most recently asked this node for the digests of keys' states, for its reads on the fast path. */
   lastReader: string | undefined;
 
   constructor(options: SharedServiceOptions) {

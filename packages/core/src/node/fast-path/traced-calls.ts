@@ -1,4 +1,7 @@
-/** Records the calls of the fast path for the trace of a request (I121). This is only done if the trace is needed. */
+/**
+ * Adds to a request's trace the messages that the fast path has sent to the key's owners (I121). This is only done if
+ * the trace will be used, for example because the request was slow and is logged.
+ */
 import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { Asker } from "../rpc/shared-calls.js";

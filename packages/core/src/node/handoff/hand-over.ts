@@ -18,8 +18,13 @@ export interface HandOverParts {
 }
 
 /**
- * The result of sending a state to an owner. `kept`: the owner has the state on its disk. `full`: the owner has no room
- * for the state, or has not stored the deduplication records that must precede it. `failed`: any other failure.
+ * The result of sending a key's state to an owner. A sender that is not an owner itself first sends its deduplication
+ * records of the partition, so that the owner can recognize retries.
+ *
+ * - `kept`: the owner has the state on its disk.
+ * - `full`: the owner has no room for the state. This is also the result if it has not stored those deduplication
+ *   records, for whatever reason.
+ * - `failed`: any other failure.
  */
 export type HandedOver = "kept" | "full" | "failed";
 

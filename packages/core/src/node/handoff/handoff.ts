@@ -181,9 +181,9 @@ export class Handoff {
   }
 
   /**
-   * Sends the state of a hinted key to the member `to`, and then removes the hint. Returns `kept` unless the receiver
-   * or this node's disk has failed. After any other result, the caller stops its attempt to deliver the remaining
-   * hints.
+   * Sends the state of a hinted key to the member `to`, and then removes the hint. Returns `kept` if that member has
+   * stored the state, and also if there was nothing to send. Any other result means that the receiver or this node's
+   * disk has failed, and the caller then stops its attempt to deliver the remaining hints.
    */
   *#deliver(hint: QueuedHint, to: string): Task<HandedOver> {
     const { environment, placements, replica, budget, hints } = this.#options;
@@ -207,8 +207,9 @@ export class Handoff {
   }
 
   /**
-   * The member to deliver the hint to; undefined if no member can receive it now. It is this node if it is an owner
-   * itself and its own copy is enough.
+   * The member to deliver the hint to; undefined if no member can receive it now. If the hint is old, or the member
+   * that it was meant for is no longer an owner, any owner may be chosen. That includes this node if it is an owner
+   * itself, in which case nothing has to be sent.
    */
   #destination(hint: QueuedHint): string | undefined {
     const { target, partition } = hint;
@@ -222,9 +223,10 @@ export class Handoff {
     const name = membership.memberTable.nameOf(target.instance);
     if (name !== undefined && all.includes(name) && !isOld) return membership.seemsAlive(name) ? name : undefined;
     const alive = reads.filter((owner) => (owner === environment.self ? !this.isUrgent : membership.seemsAlive(owner)));
-    // The hint is old, or the member that it was meant for is no longer an owner, so any owner may take it. The first
-    // choice is still an owner with that member's name: the member itself, if it is up after all, or a new instance
-    // that has replaced it, and so lacks the most data.
+    // The hint has waited too long for the member that it was meant for, or that member is no longer an owner. So any
+    // owner may take the state, and anti-entropy brings it to the others. The first choice is still a live owner with
+    // that member's name. That is either the member itself, or a new instance that has replaced it, and which started
+    // without any data.
     const preferred = alive.find((owner) => owner === (name ?? target.name));
     return preferred ?? (hints.mayBeCounted(hint) ? undefined : alive[0]);
   }
@@ -243,8 +245,9 @@ export class Handoff {
   }
 
   /**
-   * Whether the hint has waited so long that any owner may receive it. This is also true for a hint from the future: it
-   * was stored while the clock was wrong, so its age is unknown.
+   * Whether the hint has waited so long (`hintRedirectAfterMs`) for the member that it is meant for that its state may
+   * go to any owner of the key instead. This is also true for a hint from the future: it was stored while the clock was
+   * wrong, so its age is unknown.
    */
   #isOld({ sinceMs }: QueuedHint): boolean {
     const { clock, settings } = this.#options.environment;
@@ -273,9 +276,9 @@ export class Handoff {
         if (decided === undefined) done(true);
         return decided && { ...decided, meta: [{ name: hint.name, value: undefined }] };
       };
-      // The queue of hints learns the result in this callback and not in the task, because the write goes on even if
-      // the task is cancelled. Until the write has ended, the hint still counts as an undelivered state, which keeps
-      // the partition's tombstones from being removed (I50).
+      // This write removes the hint from the disk. Its result is passed to the queue of hints in this callback, and not
+      // in the task, because the write goes on even if the task is cancelled. Until the write has ended, the hint still
+      // counts as an undelivered state, which keeps the partition's tombstones from being removed (I50).
       replica.modify(key, change, (status) => {
         if (status === "durable") {
           onRemoved?.();

@@ -28,7 +28,7 @@ export interface HintsOptions {
   readonly memberTable: MemberTable;
   readonly replica: Replica;
   readonly epochs: InFlightEpochs;
-  /** The hints that were on disk at the start. */
+  /** The hints that were on disk when this node started. */
   readonly found: readonly QueuedHint[];
 }
 

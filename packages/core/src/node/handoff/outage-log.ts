@@ -24,10 +24,16 @@ interface Outage {
   isExplained: boolean;
   /** When the member answered again; undefined before. */
   backAtMs: number | undefined;
-  /** The number of this node's hints that the member, or another owner, has confirmed since the outage began. */
+  /**
+   * How many of this node's hints for the unreachable member have been delivered since its outage began, to that member
+   * or to another owner in its place.
+   */
   handedOver: number;
   handedOverBytes: number;
-  /** The total number of hints that the other members had when this member came back. */
+  /**
+   * When the unreachable member came back: the total number of hints that all members other than this node reported,
+   * whichever members those hints were for.
+   */
   elsewhere: number;
 }
 
@@ -51,7 +57,10 @@ export class OutageLog {
     this.#beganAtMs = options.environment.clock.monotonicMs();
   }
 
-  /** Checks all members now, and then once in each gossip interval. */
+  /**
+   * Logs the members that have become unreachable, have come back, or have received all their hints. It checks for that
+   * now, and then once in each gossip interval.
+   */
   *run(): Task {
     const { clock, settings } = this.#options.environment;
     for (;;) {
@@ -90,8 +99,9 @@ export class OutageLog {
     const { environment, membership } = this.#options;
     const known = this.#outages.get(name);
     const isKnown = known !== undefined && known.backAtMs === undefined;
-    // The reason why connections fail may become known only later, for example when the member comes back with a
-    // certificate that TLS refuses. It is then worth another log entry.
+    // If the member `name` was already logged as unreachable, it is logged again only if its status has changed, or if
+    // the reason why connections to it fail has become known since. An example is a member that comes back with a
+    // certificate that TLS refuses.
     const isExplained = membership.obstacleTo(name) !== undefined;
     if (isKnown && known.status === status && (known.isExplained || !isExplained)) return;
     const { heardMsAgo, why } = membership.health(name);
@@ -102,7 +112,8 @@ export class OutageLog {
     const startedAtMs = nowMs - (heardMsAgo ?? nowMs - this.#beganAtMs);
     if (isKnown) Object.assign(known, { status, isExplained });
     else {
-      // The member may become silent again before it has everything that it missed. That counts as the same outage.
+      // The member `name` may have come back from an earlier outage, and become unreachable again before all its hints
+      // were delivered. That counts as the same outage, so the counts of delivered hints are carried over.
       const { handedOver = 0, handedOverBytes = 0 } = known ?? {};
       const before = { handedOver, handedOverBytes, elsewhere: 0 };
       this.#outages.set(name, { startedAtMs, status, isExplained, backAtMs: undefined, ...before });

@@ -21,8 +21,9 @@ export interface EntryAuditParts {
 }
 
 /**
- * The pause between two audits, and that before each entry. They limit audits to 50 record reads a second, and none
- * runs right after the node has started.
+ * An *audit* compares the secondary index entries that a query has just returned with their records, and removes the
+ * stale ones. `least` is the pause between two audits, and before the first one after the node's start. `eachEntry` is
+ * the pause before each entry, which limits audits to 50 record reads a second.
  */
 const PAUSE_MS = { least: 1_000, eachEntry: 20 };
 

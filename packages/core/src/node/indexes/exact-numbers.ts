@@ -14,7 +14,7 @@ import { valuesAt } from "../order/document-indexes.js";
 
 export interface ExactBound {
   readonly kind: "equal" | "start" | "end";
-  /** The field names of the index path to which this bound applies. */
+  /** The path, as a list of field names, of the document's field that the query compares with `number`. */
   readonly names: readonly string[];
   readonly number: Decimal;
 }
@@ -60,8 +60,9 @@ export function meetsExactly(
 }
 
 /**
- * Returns the number as a plain double if it is only another way to write that double, such as 0.10000000000000001.
- * Otherwise it keeps all digits.
+ * Returns a JSON number as a plain double if that loses nothing, and otherwise keeps all its digits. Nothing is lost if
+ * the text is just the nearest double printed with more digits: some languages write the double 0.1 as
+ * 0.10000000000000001. See `isLost`.
  */
 function meaningOf(number: Decimal): Decimal {
   return typeof number === "number" || isLost(number.text) ? number : Number(number.text);

@@ -93,8 +93,9 @@ export class Finds {
     if (other !== undefined) return fail("bad-parameter", other);
     const problem = mismatchOf(asked, index);
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
-    // The key must also be the first part of the index key. `IndexQuery.key` only selects the owners, and those store
-    // the items of other keys too.
+    // A query of a local index is limited to the items of one key, `key`. Such an index sorts its entries by that key
+    // first, so put it in front of the values that must be equal. Passing it as `IndexQuery.key` is not enough: that
+    // only selects the owners to ask, and they store the items of other keys too.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
     const bounds = boundsOfFilter(asked);
     const exact = exactBoundsOf(asked, index);

@@ -179,8 +179,9 @@ export class Indexes implements IndexReads {
     if (read.answerIfDone()) return;
     const { span } = read;
     const { key, own, segment } = query;
-    // Double the limit with each round. A further round is needed only if candidates were stale, and there may be many
-    // more of those.
+    // `limit` is how many possible matches each member is asked for. It doubles each time that the members are asked
+    // again for the same page (`number` counts those times). That is only needed if some matches turned out to be stale
+    // index entries, and there may be many more of those.
     const limit = Math.min(limits.listLimitMax, read.wanted * (segment?.total ?? 1) * 2 ** number);
     const next = (): void => {
       if (!read.answerIfDone(own !== undefined))
@@ -208,9 +209,9 @@ export class Indexes implements IndexReads {
   }
 
   /**
-   * Wraps `source`, which tells the page how to check the possible matches (`Candidate`) that the members have returned
-   * in `answers`. With the wrapper, the items that the page needs next are read in a batch, with one message to each
-   * member, rather than one by one.
+   * The members have returned possible matches for an index query (`answers`), and each item must be read before it
+   * goes into the page of results. `source` has the functions that read and check one item. This returns a wrapper of
+   * `source` that reads the next several items in a batch, with one message to each member, rather than one by one.
    */
   #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
     const { placements, mayNameItems } = this.parts;

@@ -100,9 +100,10 @@ export class OwnIndexes implements OwnIndexEntries {
     this.#candidates(ask, (said) => {
       if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
       const sum = this.#sumOf(partition, group) === before ? before : undefined;
-      // Wait for an fsync before confirming that the list of matches lacks no item. When this node votes for a write
-      // that removes an index entry, the entry disappears before the vote is on disk. A power failure or a full disk
-      // could still undo the vote, and bring the entry back.
+      // For a strongly consistent index query, this response assures the coordinator that the matches just read from
+      // this node's index lack no item. Wait for an fsync first. When this node votes for a write that removes an index
+      // entry, the entry disappears before the vote is on disk. If a power failure or a full disk then undid the vote,
+      // the item would match again, although the response had left it out.
       storage.apply({}, (error) => {
         const stands =
           error === undefined && rollbacks === replica.writer.rollbacks && epoch === placements.of(partition).epoch;

@@ -15,15 +15,17 @@ import type { NoReply } from "../rpc/calls.js";
 import type { CoverParts } from "./cover.js";
 
 /**
- * How often a key's owners are asked for their index matches, until a majority with identical records responds.
- * Repeating helps while one of three owners is down: a write that has so far reached only one of the other two makes
- * them differ for a moment.
+ * The maximum number of attempts to collect the matches for a strongly consistent query of one key's items. If not all
+ * owners respond, an attempt succeeds only if a majority has identical records, because owners that differ may each
+ * lack a matching item. Trying again helps while one of three owners is down: a write that has so far reached only one
+ * of the other two makes them differ for a moment.
  */
 const ATTEMPTS = 4;
 
 /**
- * Collects index responses from the owners of one key that together include every matching item. `done` gets undefined
- * if the owners cannot guarantee that right now.
+ * For a strongly consistent query of a local index, which covers the items of a single key, asks that key's owners for
+ * the possible matches in their indexes. `done` gets responses that together include every item that matches the query,
+ * or undefined if the owners cannot guarantee that right now.
  */
 export function askWitnesses(
   parts: CoverParts,
@@ -58,8 +60,10 @@ export function askWitnesses(
       const { sum } = reply.witness;
       answers.push(reply);
       const agreeing = answers.filter(({ witness }) => sum !== undefined && witness?.sum === sum);
-      // Once a majority of the owners has identical records, use only their matches. An owner that differs from them
-      // may return many items whose deletes it has missed, and each would have to be read (I1106).
+      // `sum` is an owner's Merkle hash of the range of keys that contains the queried key's items. Once a majority of
+      // the owners has the same hash, and so identical records, use only their matches for the index query. An owner
+      // that differs from them may return many items whose deletes it has missed, and each would have to be read
+      // (I1106).
       if (agreeing.length >= needed) return end(agreeing);
       if (answers.length === named.reads.length) return end(answers);
     }

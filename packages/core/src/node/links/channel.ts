@@ -167,12 +167,13 @@ export class Channel implements LinkListener {
    */
   claim(room: Room, link: string, bytes: number, held: (() => void)[]): Task {
     return waitFor("memory for a batch", (done) => {
-      // While this connection is closing, one of its batches of keys may free the memory that another of its batches is
-      // waiting for. The waiting batch must not continue then.
+      // Resume the waiting task once it gets its memory, unless the connection has ended. A closing connection stops
+      // its tasks one by one, and each frees its memory. That memory may be granted to another task of the same
+      // connection, which is about to be stopped too.
       const run = (): void => void (this.claimsSinceMs.delete(held) && this.#isOpen && done());
-      // If another link needs the memory, it is freed by closing this connection. But `held`, the list of functions
-      // that free it, is empty once the caller has handed them to a task that outlives the connection. Closing would
-      // then free nothing.
+      // All links share a limited amount of memory for batches of keys. If another link needs what this batch holds,
+      // `evict` frees it by closing this connection. But `held`, the list of functions that free the memory, is empty
+      // once the caller has handed them to a task that outlives the connection. Closing would then free nothing.
       const evict = (): void => void (held.length > 0 && this.halt(EVICTED));
       this.claimsSinceMs.set(held, this.environment.clock.monotonicMs());
       room.take({ link, bytes, run, evict }, (free) => void held.push(free));

@@ -112,9 +112,12 @@ export class CopyService {
   }
 
   /**
-   * For the calling site of a read-only link: adjusts a state from the other site, so that it replaces local tombstones
-   * which that site has already reaped (reaped-elsewhere.ts). Returns undefined if a merge would still let a local
-   * tombstone win over the arrived value. The state is then refused until that tombstone has been reaped here too.
+   * For the calling site of a read-only link. The other site may have deleted a key, reaped its tombstone, and written
+   * the key again, while this site still has the tombstone. The new value would then look concurrent with that delete.
+   * So this adjusts the arrived state to replace such tombstones (reaped-elsewhere.ts).
+   *
+   * Returns undefined if a merge would still let a local tombstone win over the arrived value. The state is then
+   * refused until that tombstone has been reaped here too.
    */
   *#pastReaped(key: KeyId, arrived: Parsed): Task<Parsed | undefined> {
     const { replica, states, linked } = this.options;

@@ -28,7 +28,10 @@ export type Unsent = Pick<LinkReport, "failedKeys" | "failedCount" | "keysLeft">
 const LIVE_LAG_MS = 30_000;
 const AGING_MS = 30_000;
 const NAME_CHARS = 100;
-/** Once a wait has lasted this long, the link's status gives it as the reason for the delay. */
+/**
+ * When a link is lagging, its status tells operators what it is waiting for: the other site, memory, or a large value
+ * that is being sent. A wait is named there only once it has lasted this long.
+ */
 const NOTICED_MS = 5_000;
 const SLOW_BYTES_PER_SECOND = 125_000;
 
@@ -145,7 +148,8 @@ export class Exchange {
 
   /**
    * Tells the other site which keys this site is holding back, because their states are too large to arrive before the
-   * connection breaks. The other site may be a device whose operator cannot see this site's status.
+   * connection breaks. The other site shows them in its own status. It may be a single node on a device, such as a
+   * point-of-sale terminal, whose operator cannot see this site's status.
    */
   #tellHeld(): void {
     const held = this.cuts.hasLimit ? this.#keysThat(({ bytes }) => this.cuts.isTooLarge(bytes)) : [];

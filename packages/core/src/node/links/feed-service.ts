@@ -88,9 +88,10 @@ export class FeedService {
     const bytes = outcome.kind === "found" ? unseal(primitives, HISTORY, outcome.value) : undefined;
     const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
     this.#history = bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
-    // The stored history of how far this member has served its change feed in earlier starts is damaged. Replace it at
-    // once. Otherwise each later start would find it damaged again, and could not check cursors from the starts in
-    // between either.
+    // This member stores how far it has served its change feed in each of its starts, to check other sites' cursors
+    // against that. The stored record is damaged, so overwrite it at once with an empty one that begins at the current
+    // start. Otherwise the next start would find the damage again and begin anew, and cursors from the current start
+    // could not be checked either.
     if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
   }
 
@@ -114,10 +115,10 @@ export class FeedService {
     if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
-    // An expired document may be removed only when the other site's edits from before its expiry have arrived, because
-    // a concurrent edit can extend its life. So tell that garbage collection up to which time they have. If the other
-    // site relays the writes of further sites, the link's sync time says nothing about those. Then report 0, and leave
-    // it to that site to remove the expired documents.
+    // An expired document may be garbage collected only when the other site's edits from before its expiry have
+    // arrived, because a concurrent edit can extend its life. So tell the garbage collector the time up to which both
+    // sites have all of each other's writes (`syncedAtMs`). If the other site relays the writes of further sites, that
+    // time says nothing about those. Then report 0, and leave it to that site to remove the expired documents.
     linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
     const askedMs = clock.monotonicMs();
     const { end } = feedNumbers;
@@ -164,9 +165,10 @@ export class FeedService {
     if (replica.writer.rollbacks !== rollbacks) return DISK_FULL;
     if (left === limit) return said;
 
-    // Respond only when the writes that these feed entries list are on disk. Storing how far the feed was served (its
-    // history) ensures that with its fsync. Otherwise a crash could undo a listed write, and bring back the key's
-    // previous entry at a feed number that the other site's cursor has already passed (I645).
+    // Respond only when the writes that these feed entries list are on disk. Otherwise a crash could undo a listed
+    // write, and bring back the key's previous entry at a feed number that the other site's cursor has already passed
+    // (I645). It is enough to wait for the write below, which records how far the feed was served: the store completes
+    // a write only when all earlier ones are on disk too.
     const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
     if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
     return said;

@@ -210,7 +210,8 @@ export class Handshake {
     const { link } = this;
     if (pairing === link.pairing) return;
     // This member may have chosen the pairing from an outdated view of the link. So publish it only if the link is
-    // still unchanged, and no conflicting link, such as one with the same name, is used in its place.
+    // still unchanged, and has not been superseded by another link (`successorOf`). That can happen if two members have
+    // concurrently created links that exclude each other, for example under the same name.
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
         ? linkFacts.publish(link.id, "pairing", pairing, made)
@@ -257,8 +258,9 @@ export function wallOf(clock: Clock): number {
 }
 
 /**
- * Returns a halt if the other site's reported time `otherMs` differs too much from the local clock. `ageMs` is how old
- * that report may be.
+ * Compares the other site's reported time, `otherMs`, with the local clock. If they differ too much, it returns the
+ * reason for which the link must stop replicating (a `Halt`), and otherwise undefined. `ageMs` is how old that report
+ * may be.
  */
 export function clockHalt(clock: Clock, otherMs: number, ageMs = 0): Halt | undefined {
   const apartMs = Math.max(otherMs - clock.wallMs(), clock.wallMs() - ageMs - otherMs);

@@ -22,8 +22,9 @@ export const UNCOUNTED_LOSS: MetaWrite = { name: "uncounted-loss", value: YES };
 
 const RETRY_MS = 100;
 /**
- * The minimum time between two increments of the loss counters. Damage is often found one record at a time, and each
- * increment makes the other sites offer all their keys again.
+ * When this member finds that it has lost records, it increments a counter for each link, which makes the other site
+ * offer all its keys again. This is the minimum time between two such increments. Damage is often found one record at a
+ * time, and offering all keys is expensive.
  */
 const PAUSE_MS = 60_000;
 

@@ -62,10 +62,10 @@ export class LinkedBuckets {
   /** Returns why the link's buckets can't be replicated now, or undefined if they can. */
   obstacle(link: SiteLink): string | undefined {
     const { terms } = link;
-    // A bucket may have two links: one on which this site is the inviting site, and one on which it is the calling
-    // site. The first must be at least as restricted (by key prefix, or as read-only) as the second, or it could bring
-    // changes that cannot be passed on. Check that again here, because two members may have created the two links
-    // concurrently.
+    // A bucket may have two links: this site invites a site A, and itself calls a site B. If the link to B is
+    // restricted (by a key prefix, or as read-only), the link to A must be at least as restricted. Otherwise A could
+    // send changes that this site cannot pass on to B. That is checked when a link is created, and again here, because
+    // two members may have created the two links concurrently.
     for (const bucket of isCalling(link) ? [] : terms.buckets) {
       const called = this.links.narrowCallOf(bucket);
       const problem = called && widerProblem(bucket, terms, called.terms);
@@ -73,8 +73,8 @@ export class LinkedBuckets {
     }
     const consistent = terms.buckets.find((bucket) => this.buckets.config(bucket).consistency === "consistent");
     if (consistent !== undefined) return `the bucket ${consistent} is consistent`;
-    // While a bucket is being deleted, all versions older than the deletion are dropped. That would also drop the other
-    // site's older versions.
+    // The link must wait while one of its buckets is being deleted. During that time, all versions older than the
+    // deletion are dropped, so older versions that arrived from the other site would be dropped too.
     const deleted = terms.buckets.find((bucket) => this.buckets.deletedAt(bucket) !== NO_STAMP);
     return (
       deleted &&

@@ -36,8 +36,8 @@ export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
 interface Connection {
   readonly handshake: Handshake;
   /**
-   * The shared settings of the link's buckets, as they were when this connection was set up. If they change, the
-   * connection is restarted.
+   * Those settings of the link's buckets that both sites must have in common, such as the conflict mode and merge
+   * rules, as they were when this connection was set up. If they change, the connection is restarted.
    */
   settings: string | undefined;
   exchange?: Exchange;
@@ -46,7 +46,10 @@ interface Connection {
 /** This member's runtime state for one link. */
 interface Running {
   link: SiteLink;
-  /** The scope of the link's background job. Each connection runs in a child of it. */
+  /**
+   * The group of all background tasks of this link. The tasks of each connection are a subgroup of it, so stopping this
+   * scope stops them too.
+   */
   readonly scope: Scope;
   /**
    * While the link has no connection: what it is waiting for, as shown to operators, and the function that ends that
@@ -56,7 +59,10 @@ interface Running {
   readonly connections: Set<Connection>;
   readonly calls: Allowance;
   readonly cuts: Cuts;
-  /** The keys that were failing or unsent when the link's last connection ended. */
+  /**
+   * What was left over when the link's last connection ended: the keys that could not be replicated, and the number of
+   * keys not sent yet. They are kept so that the link's status still shows them while it has no connection.
+   */
   unsent?: Unsent;
   /** Since when, as far as this member knows, no member has held a connection for the link. */
   unheldSinceMs: number;
@@ -134,8 +140,8 @@ export class Links implements LinkApi {
   }
 
   /**
-   * Decrypts the token of a link that this site calls. Returns undefined after a restore, because a backup does not
-   * contain the key.
+   * Decrypts the token with which this site authenticates to the site that it calls. Returns undefined after a restore
+   * from a backup, because a backup does not contain the secret key with which the token was encrypted.
    */
   tokenOf({ terms }: SiteLink): string | undefined {
     return openToken(this.#options.environment.primitives, this.#key, terms.secret);
@@ -148,8 +154,9 @@ export class Links implements LinkApi {
   }
 
   /**
-   * Connects to a site only to ask what a token is for. Replies with that site's greeting, or with the reason for the
-   * failure.
+   * Connects to another site with the link token in `target`, only to learn which link that token belongs to: its
+   * buckets, key prefix and read-only flag. Replies with that site's greeting, which contains them, or with the reason
+   * for the failure.
    */
   probe(target: LinkTarget, isPaired: boolean, reply: (result: Greeting | Halt) => void): void {
     const { environment, scope } = this.#options;
@@ -210,8 +217,10 @@ export class Links implements LinkApi {
       running.scope.start(this.#loadTimes(running));
     const successor = linkFacts.successorOf(link);
     if (successor === undefined) return isCalling(link) ? this.#call(running) : "a call of the other site";
-    // Remove this link if a conflicting one, such as one with the same name, has permanently taken its place. Otherwise
-    // it would block the reaping of tombstones forever, because no site would confirm them.
+    // Two links can exclude each other, for example if two members have created them concurrently under the same name.
+    // `link` has lost against `successor`. Remove `link` once that is final, because `successor` is newer and has a
+    // pairing. If `link` stayed, tombstones in its buckets could never be reaped, because no site would confirm them
+    // over it.
     if (isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
     return `its removal, because the link ${successor.terms.name} replaces it`;
   }

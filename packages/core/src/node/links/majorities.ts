@@ -28,13 +28,14 @@ export interface MajoritiesOptions {
 export interface KeyToRead {
   readonly id: Uint8Array;
   /**
-   * The members whose change feeds have listed the key, each with the digest that it listed. They are asked too,
-   * because their copies may not have reached a majority.
+   * The members whose change feeds have listed the key, each with the digest that it listed. The key's state is read
+   * from these members as well as from a majority of its owners, because their writes may not have reached a majority.
    */
   readonly named: readonly { readonly member: string; readonly digest: bigint }[];
   /**
-   * The digest that the key's state is expected to have, or 0. Only one member sends a state with this digest, and the
-   * others send just the digest.
+   * The digest that the key's state is expected to have. To save bandwidth, only one member is asked for the state
+   * itself. The others send just their digest if it equals this one. With 0, no digest is expected, and every member
+   * sends its state.
    */
   readonly expected: bigint;
 }
@@ -59,7 +60,10 @@ export type KeyRead =
   | { readonly bytes: number }
   | { readonly problem: string };
 
-/** The members' responses about one key, collected so far. */
+/**
+ * One key of a link's batch, which is being read from its owners or stored on them, with the responses that they have
+ * given so far.
+ */
 interface Poll<Item, Answer> {
   readonly item: Item;
   readonly key: KeyId;

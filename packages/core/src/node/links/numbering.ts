@@ -27,10 +27,11 @@ export interface NumberingOptions {
 }
 
 /**
- * Records that a bucket had before it was linked get their feed numbers afterwards. A flag on disk, whose name has this
- * prefix, says that this is finished for a link. There is one flag for each link rather than each bucket, because new
- * writes get numbers only while this member knows a link of their bucket. A bucket that is linked again later may
- * therefore have records without one.
+ * The prefix of the names of flags on disk, one for each link. When a link is created, its buckets' existing records
+ * have no feed numbers, and a background job assigns them. The link's flag says that this job has finished.
+ *
+ * A flag for each bucket would not do, because writes get feed numbers only while their bucket has a link. If a bucket
+ * is unlinked and later linked again, the records written in between must still be numbered.
  */
 const PREFIX = "numbered/";
 const PACE = { records: 256, bytes: 1024 * 1024 };

@@ -27,8 +27,9 @@ export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | k
    */
   readonly serial: number;
   /**
-   * Identifies the link's settings at the time of the report. Once an operator has changed them, the report's `state`
-   * is out of date and is ignored.
+   * Each member gossips a report on a link's status, and this identifies the link's settings when that report was made.
+   * Once an operator has changed the settings, the status in the report (`state`, such as `blocked`) is out of date and
+   * is ignored.
    */
   readonly terms: string;
 }
@@ -124,8 +125,9 @@ export class LinkReports {
   }
 
   /**
-   * The status of a link that has no connection. The number of unsent keys is the sum of the members' own counts. Until
-   * every member that is up has published a count, the number in the last report is used if it is higher.
+   * The status of a link that has no connection. The second argument is the newest status report that any member has
+   * gossiped about the link. The number of unsent keys is the sum of the counts that each member publishes for its own
+   * change feeds. Until every member that is up has published one, the number in that report is used if it is higher.
    */
   #unconnected({ id }: SiteLink, { failedKeys, failedCount, keysLeft: reported }: LinkReport = NOTHING): Heard {
     const up = this.options.membership.memberTable.members().filter(({ name }) => this.isUp(name));
@@ -143,8 +145,9 @@ export class LinkReports {
   }
 
   /**
-   * The latest times of contact and of sync in these reports. Times in the future are ignored: they come from a clock
-   * that was ahead, and would hide all later times.
+   * Given the members' status reports on a link, returns when this site was last in contact with the other site, and
+   * when the two were last in sync. Times in the future are ignored: they come from a clock that was ahead, and would
+   * hide all later times.
    */
   #times(reports: readonly LinkReport[]): Pick<LinkReport, "lastContactAtMs" | "syncedAtMs"> {
     const untilMs = this.options.environment.clock.wallMs() + 1_000;

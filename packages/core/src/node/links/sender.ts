@@ -55,9 +55,10 @@ export class Sender {
   #queued = 0;
   readonly #confirmed = new Signal();
   /**
-   * Besides the keys whose states fit into a batch, an offer may list further keys, only to ask whether the other site
-   * lacks them. This is how many bytes may be spent on those. It grows while the other site already has most of the
-   * offered keys, as when all keys are offered again, and is 0 otherwise.
+   * An offer normally lists only as many keys as one batch has room for, should the other site want all their states.
+   * That is slow if the other site already has most keys, as when all are offered again. An offer then lists further
+   * keys, whose states are not sent with this batch even if they are wanted. This is how many bytes the ids and digests
+   * of those further keys may take. It grows while the other site has most of the offered keys, and is 0 otherwise.
    */
   #askedBytes = 0;
   #hasLargeBatch = false;
@@ -81,9 +82,10 @@ export class Sender {
   }
 
   /**
-   * Offers batches of keys from the backlog, until the unfinished batches take twice the window. So the next states are
-   * already requested while a window of states is on its way, and the connection stays busy. A state larger than the
-   * window is offered only when the other keys no longer fill a batch.
+   * Offers batches of keys from the backlog, until the offers and states of all unfinished batches add up to twice the
+   * window. So the next states are already requested while a window of states is on its way, and the connection stays
+   * busy. A state larger than the window would hold up the smaller ones, so it is offered only when those no longer
+   * fill a batch.
    */
   offer(): void {
     const { scope } = this.agreement.channel;
@@ -105,8 +107,8 @@ export class Sender {
   }
 
   /**
-   * Reports the measurements of this connection, which has just ended, so that the link's next connection can start
-   * from them.
+   * Called when the connection has ended. Saves what was measured on it (its window, round-trip time and age) in
+   * `cuts`, which outlives the connection, so that the link's next connection can start from those values.
    */
   end(): void {
     const endMs = this.agreement.channel.heardAtMs;
@@ -213,9 +215,10 @@ export class Sender {
       const asked = keys.map((key) => this.#toRead(key));
       const reads = yield* majorities.read(of, asked, room);
       if (!link.terms.readOnly) return reads;
-      // Over a read-only link, nothing that this site loses can come back. So first store the states on a majority of
-      // their owners here. Those writes continue even if the connection ends. They therefore need their own
-      // registration as in flight, which delays the reaping of tombstones.
+      // The other site of a read-only link never sends anything back. If this site sent it a version that only one
+      // owner has, and then lost that owner, the two sites would differ permanently. So before the states that were
+      // just read are sent, store them on a majority of their owners here. Those writes continue even if the connection
+      // ends. They therefore need their own registration as in flight, which delays the reaping of tombstones.
       const storing = epochs.enter();
       return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
         run(majorities.settle(of, asked, reads), (settled) => {

@@ -52,8 +52,10 @@ export function isBinding(name: string): boolean {
 
 /**
  * Refuses a change of a bucket's settings that its links forbid, or returns undefined. `altered` names the settings
- * that would change. At a calling site, a link fixes most settings only once it has reached the inviting site and
- * adopted its settings. Until then, an application that is offline can configure the bucket itself.
+ * that would change.
+ *
+ * A calling site adopts the inviting site's settings when the two first connect, and most settings are locked only from
+ * then on. Until then, an application that is offline can configure the bucket itself.
  */
 export function changeRefusal(
   bucket: string,

@@ -31,11 +31,14 @@ export interface SiteFeedsOptions {
 interface Source {
   readonly name: string;
   readonly instance: number;
-  /** The progress in this member's change feeds, one for each bucket of the link. */
+  /**
+   * How far the change feeds of the member `name` have been read and replicated. It has one feed for each bucket of the
+   * link.
+   */
   readonly feeds: readonly FeedReading[];
   isBusy: boolean;
   isChecked: boolean;
-  /** Why the last request for this member's feeds failed; undefined if it succeeded. */
+  /** Why the last request to the member `name` for its change feeds failed; undefined if it succeeded. */
   problem: string | undefined;
   entriesLeft: number;
 }
@@ -43,7 +46,8 @@ interface Source {
 const RETRY_MS = 250;
 /**
  * Once a member's change feeds have been read to the end, this is the pause before it is asked for further changes.
- * Each response with changes costs that member an fsync, so they should not come one write at a time.
+ * Before each response with changes, that member records on disk how far it has served its feeds. That costs an fsync,
+ * so changes should not be fetched one write at a time.
  */
 const PAUSE_MS = 25;
 const OVERTAKEN: Halt = { state: "offline", reason: "another connection has gone further" };
@@ -54,8 +58,9 @@ export class SiteFeeds {
   readonly #beganMs: number;
   #gaveUpAtMs = 0;
   /**
-   * Whether both sites have said that they are ready to replicate. Until then, this site's members are only asked
-   * whether the other site's saved position fits their change feeds, and return no entries.
+   * Whether both sites have said that they are ready to replicate. Until then, this site's members return no entries of
+   * their change feeds. They only check that the other site can resume from its saved position: that its cursors are
+   * neither ahead of their feeds, nor behind tombstones that may have been reaped.
    */
   isFlowing = false;
   onAnswer: () => void = () => {};
@@ -70,8 +75,9 @@ export class SiteFeeds {
   }
 
   /**
-   * Whether the position from which the other site wants to resume has been checked against this site's change feeds:
-   * every member has responded or failed, and a majority have confirmed that it fits their feeds.
+   * Whether the position from which the other site wants to resume has been checked against this site's change feeds.
+   * Every member must have responded or failed. And a majority must have confirmed that the position is neither ahead
+   * of their feeds, nor behind tombstones that may have been reaped.
    */
   get isChecked(): boolean {
     const all = [...this.#sources.values()];
@@ -231,8 +237,10 @@ export class SiteFeeds {
 
   /**
    * Adds the keys that a member has read from its change feeds to the backlog. Keys that the link does not replicate,
-   * because of its prefix or because it is read-only, are left out. The feed's cursor moves past them too, but its
-   * `count` of entries does not include them (I1071).
+   * because of its prefix or because it is read-only, are left out, but the feed's cursor moves past them too (I1071).
+   *
+   * The cursor's `count` includes only the keys that are replicated. So a change of that count shows that the other
+   * site has received something since it last saved its position (`hasUnsavedKeys`).
    */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
     const { environment, linked } = this.options;

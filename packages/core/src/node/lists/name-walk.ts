@@ -18,8 +18,9 @@ const AFTER_MISS_ITEMS = 16;
 export class NameWalk extends Walk {
   stopsAtMiss = false;
   /**
-   * How many keys the page had when an item that the owners returned last turned out to be deleted or expired. The
-   * further the page has grown since, the more items the next request asks for.
+   * The number of keys that the page had at the most recent *miss*: an item from the owners that turned out to be
+   * deleted or expired. A miss wastes the rest of the owners' responses, so requests are small after one. The more keys
+   * the page has gained since, the less likely another miss is, and the more items the next request asks for.
    */
   #missedAt = -Infinity;
 
@@ -37,7 +38,8 @@ export class NameWalk extends Walk {
     const { ask } = super.asking();
     const jumps = (this.stopsAtMiss = this.isOfKeys && misses === 0);
     if (this.isOfKeys && !jumps) this.#missedAt = count;
-    // When the owners return only one item of each key, and one of those turns out to be deleted, the rest of their
+    // The owners may return only one item of each key, and skip its others. If that item turns out to be deleted, the
+    // key may still have a live item among the skipped ones. The walk must then continue from there, so the rest of the
     // responses is discarded. To waste little if that happens again, ask for few items after a deleted one, and for
     // more as the page gains results.
     const limit = Math.min(ask.limit, AFTER_MISS_ITEMS + misses + 2 * (count - this.#missedAt));

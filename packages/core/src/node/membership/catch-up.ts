@@ -10,9 +10,9 @@ import type { Membership } from "./membership.js";
 import type { Pauses } from "./clock/pauses.js";
 
 /**
- * A gossip response whose entries take at most this many bytes was not truncated for lack of room. A message has at
- * least half of its maximum size for entries. At this size the longest possible entry would still have fitted into that
- * half, so the sender had no further one.
+ * If the entries of a gossip response take at most this many bytes, the sender has left none out for lack of room. A
+ * message always has room for entries up to half of its maximum size. This constant is that half, less the size of the
+ * longest possible entry. So any further entry would still have fitted.
  */
 const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;
 /**
@@ -60,15 +60,19 @@ export class CatchUp {
   }
 
   /**
-   * Starts to catch up after this process was paused. It gossips at once, because the next regular round may be almost
-   * a whole interval away.
+   * Called after this process was paused. Starts to fetch the facts that it may have missed, such as changes to
+   * buckets, and makes requests wait for them. It gossips at once, because the next regular round may be almost a whole
+   * interval away.
    */
   beginAfterPause(): void {
     this.begin();
     this.#membership.spread();
   }
 
-  /** Calls `run` when this node has caught up, or after `withinMs`. */
+  /**
+   * Calls `run` when gossip has brought this node the facts that it missed while it was stopped or paused, or after
+   * `withinMs`.
+   */
   whenDone(withinMs: number, run: () => void): void {
     if (this.isDone()) return run();
     let hasRun = false;

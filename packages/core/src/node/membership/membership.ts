@@ -45,7 +45,10 @@ export interface MembershipOptions {
    * are earlier starts for which the cluster has not confirmed that the data directory is not an old copy.
    */
   readonly starts: readonly StartMark[];
-  /** The work that this node still has to do for other members. */
+  /**
+   * Returns this node's unfinished work, which it reports by gossip: the hints that it has yet to deliver, and its
+   * pending transfers of partitions.
+   */
   readonly backlog: () => Backlog;
   /** For how many milliseconds this node's disk has made no progress; 0 if it works, or has nothing to write. */
   readonly diskStalledMs: () => number;
@@ -55,8 +58,9 @@ export interface MembershipOptions {
   /** Called when another process gossips with this node's instance id. This node must then stop. */
   readonly onRival: () => void;
   /**
-   * Called when other members believe that this node has been started `boot` times, although that claim does not come
-   * from this data directory or a copy of it.
+   * Called when another member gossips data in this node's name that is ahead of anything this node has published, and
+   * that claims `boot` starts of it. Had a copy of this data directory published that data, it would be signed with the
+   * directory's secret key, and `onRival` would be called instead. Without such a proof, the data counts as false.
    */
   readonly onFalseClaim: (boot: number) => void;
   /** Called when a round of gossip begins. `lateMs`: how late it is, because this process was paused. */
@@ -135,8 +139,9 @@ export class Membership {
     const former = this.memberTable.addressOfInstance(identity.instance)?.address;
     this.#started = true;
     this.#addresses = addresses;
-    // This node's current address is gossiped, but not stored yet. Until another member has been in contact, the disk
-    // keeps the previous address, which is the one that the other members know.
+    // Gossip this node's current address, but store it only once another member has been in contact. Until then the
+    // disk keeps the previous address, so that after a further restart the node still knows it. If members have swapped
+    // their addresses, that is where it finds the others.
     store.say(facts.addressKey, this.#ownAddressFact());
     if (environment.access.memberKey !== undefined && store.gossip.get(identity.instance, facts.proofKey) === undefined)
       store.publish(facts.proofKey, facts.YES, () => {});
@@ -153,8 +158,9 @@ export class Membership {
     // only changes.
     for (const { instance } of this.memberTable.members())
       if (instance !== identity.instance) this.#heardRing(instance);
-    // A node's very first address is stored at once, without waiting for contact with another member. If the members
-    // swap addresses at a restart soon after, each needs its former address to find the others.
+    // A changed address is stored only after contact with another member, so that the disk keeps the previous one until
+    // then. A node's very first address replaces none, and is stored at once. It may be needed soon: if two members
+    // swap their addresses at a restart, each finds the other only by trying its own former address.
     if (former === undefined) store.publish(facts.addressKey, this.#ownAddressFact(), () => {});
     this.#options.scope.start(this.#gossip(former === addresses.address ? undefined : former));
   }
@@ -283,7 +289,10 @@ export class Membership {
     return this.#ringStatus.someKnow();
   }
 
-  /** Whether all reachable members have the same ring and assignments. Some partitions may still wait for a member. */
+  /**
+   * Whether all reachable members have the same ring and assignments. Unlike {@link settled}, this can be true while
+   * partitions still have to be moved, for example because a move needs a member that is down.
+   */
   allKnowAssignments(): boolean {
     return !this.isIsolated && this.#ringStatus.allKnowAssignments();
   }
@@ -330,7 +339,10 @@ export class Membership {
     return this.#contact.former;
   }
 
-  /** The backlog that a member has reported; undefined if it has not reported one since its start. */
+  /**
+   * The unfinished work that a member has reported by gossip: the hints that it has yet to deliver, and its pending
+   * transfers of partitions. Undefined if it has reported nothing since its start.
+   */
   backlogOf(name: string): facts.BacklogFact | undefined {
     const member = this.memberTable.member(name);
     const fact = member && this.#options.facts.gossip.get(member.instance, facts.backlogKey);

@@ -48,7 +48,8 @@ export function* settleOwnPlacing({ environment, membership, boot }: OwnPlacingO
     };
     const changed = SETTINGS.filter((setting) => wanted[setting] !== own[setting]);
     if (changed.length > 0) {
-      // Wait until the data directory is known not to be an old copy, which must not change the membership.
+      // Publish the new zone or weight only once this node's data directory is no longer suspected of being an old
+      // copy. A node that runs on an old copy must not change the cluster's membership.
       if (boot.isInQuestion) continue;
       const stamp = membership.stamp(memberTable.newestStamp);
       const event = { kind: "changed", stamp, by: identity.instance, name, ...wanted } as const;

@@ -26,16 +26,22 @@ const PREFIX = "fact/site/";
 const OWN = "own/";
 const EXAMPLE: Fact = { site: "", hops: 0, link: "", serial: 0 };
 /**
- * The name for this site if no linked site provides a usable one, for example because both ends have given their link
- * the same name. It is not a valid name for a link, so no other site can have it.
+ * A site has no name of its own. Each site knows another by the name that it has given to the link to it, so this site
+ * takes its name from what linked sites call it. This constant is the fallback if none of those names is usable. For
+ * example, if both ends have called their link `sync`, that name already stands for the other site. The constant is not
+ * a valid name for a link, so no other site can have it.
  */
 const THIS_SITE = "this site";
 
 export class SiteNames {
   /**
-   * Which site each known node instance belongs to, by instance id, and what each linked site calls this site, by
-   * `own/` and the link's id. `change` is the value of the counter `#changes` when the entry was learned, so that only
-   * newer entries need to be passed on to other sites.
+   * The known names of sites. There are two kinds of entry:
+   *
+   * - Under a node's instance id: the name of the site to which that node belongs.
+   * - Under `own/` and a link's id: what the site at the other end of that link calls this site.
+   *
+   * Each update of this map gets the next number from the counter `#changes`, which is stored as `change`. So a
+   * connection can pass on only the entries that are newer than those that it has already sent.
    */
   readonly #known = new Map<string, { readonly fact: Fact; readonly change: number }>();
   readonly #countByLink = new Map<string, number>();
@@ -73,8 +79,10 @@ export class SiteNames {
   }
 
   /**
-   * Returns a function that tells the site at the other end of `link` which instances belong to which sites. Create one
-   * for each connection. Each call of it sends only what has changed since its previous call.
+   * Returns a function that tells the site at the other end of `link` which nodes (by instance id) belong to which
+   * sites. A version names the node that wrote it, so with this the other site can tell its readers from which site a
+   * version comes. Create one function for each connection. Each call of it sends only what has changed since its
+   * previous call.
    */
   teller(link: SiteLink, send: (instances: readonly ToldInstance[]) => void): () => void {
     let toldOwn = 0;
@@ -113,8 +121,9 @@ export class SiteNames {
   #nameOf(instance: number): string | undefined {
     const heard = this.#known.get(String(instance))?.fact;
     if (!this.#ownInstances.has(instance)) return heard?.site;
-    // The instance is one of this cluster's own. If a linked site has reported it too, its site is unknown: two sites
-    // that were restored from the same backup have the same instance ids.
+    // `instance`, a node whose site is being looked up, is or was a member of this cluster. If a linked site has also
+    // said that it knows a node with this id (`heard`), the site cannot be determined: two sites that were restored
+    // from the same backup have the same instance ids.
     return heard && this.links.get(heard.link) ? undefined : (this.#ownName ??= this.#findOwnName());
   }
 
@@ -163,9 +172,12 @@ export class SiteNames {
   }
 
   /**
-   * Decides between two links that report a site's name for the same node instance. Returns whether the name that is
-   * already `known` may stay, judged by the link over which it was learned. It may not if that link was removed. Of two
-   * links to the same site, such as `hq` and `hq-prices`, a read-only one also gives way to one that is not.
+   * Linked sites tell this one to which site each of their nodes belongs. This is called when that has been said about
+   * one node over two links: earlier as `known`, and now as `heard`. Returns whether `known` may stay. It may not if
+   * its link was removed.
+   *
+   * A site is named after the link to it, so a site with two links, such as `hq` and a read-only `hq-prices`, has two
+   * possible names. The name from the link that is not read-only is preferred.
    */
   #stands(known: Naming, heard: Naming): boolean {
     const old = this.links.get(known.link)?.terms;
@@ -174,8 +186,9 @@ export class SiteNames {
   }
 
   /**
-   * Publishes the site name under `key` as a fact. Only one write for each key runs at a time, so that a faulty site
-   * that keeps sending changes cannot pile up writes.
+   * Stores and gossips the entry of `#known` with this `key`: the name of a node's site, or a linked site's name for
+   * this one. Only one write for each key runs at a time, so that a faulty linked site that keeps reporting new names
+   * cannot pile up writes.
    */
   #save(key: string): void {
     const known = this.#known.get(key);

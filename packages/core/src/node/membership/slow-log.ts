@@ -18,7 +18,9 @@ export class SlowLog {
     this.#options = options;
   }
 
-  /** Called in each round of gossip. */
+  /**
+   * Logs each member that has become slow, or has recovered, since the previous call. Called in each round of gossip.
+   */
   look(): void {
     const { environment, membership, slowMembers } = this.#options;
     const nowMs = environment.clock.monotonicMs();

@@ -50,7 +50,9 @@ interface Known {
    */
   toldAtMs: number;
   accusedAtMs: number;
-  /** When this node last sent or received the announcement to all members that this member seems slow. */
+  /**
+   * When this node last sent or received an announcement, addressed to all members, that the member `name` seems slow.
+   */
   announcedAtMs: number;
 }
 
@@ -127,7 +129,8 @@ export class SlowMembers {
   }
 
   /**
-   * Calls `run` once if the member's rank gets worse than it is now, because it becomes late or slow. The returned
+   * Calls `run` once if the member becomes a worse choice for requests than it is now (see {@link rankOf}). That
+   * happens when one of its responses becomes overdue, or when it is judged slow from its response times. The returned
    * function cancels this.
    */
   whenBehind(name: string, run: () => void): () => void {
@@ -208,8 +211,10 @@ export class SlowMembers {
     const nowMs = this.#options.clock.monotonicMs();
     if (!promptness.isSlow || nowMs - known.toldAtMs < TELL.everyMs) return;
     known.toldAtMs = nowMs;
-    // Only a verdict from this node's own measurements is sent. If a member's own report that it is slow were sent back
-    // to it, the two nodes would keep confirming each other forever.
+    // Tell the member `name` that it seems slow, and at times tell all others too, but only if this node's own
+    // measurements show that. This node may also believe it because the member has said so itself, which a member does
+    // when most others tell it that it is slow. If that were sent back to it, the two nodes would keep confirming each
+    // other forever.
     if (promptness.isFoundSlow) {
       const isNews = known.announcedAtMs < promptness.suspectedAtMs || nowMs - this.judge.usedAtMs < REMIND_MS;
       const isForAll = isNews && nowMs - known.announcedAtMs >= REMIND_MS;

@@ -1,7 +1,8 @@
 /**
  * Converts the records of a data directory of format 2 (decision 47). In that format, a state ends with a list of past
- * operations: a count, and 60 bytes for each. Everything before that list is the same as in the current format, so each
- * record shows by itself whether it still has to be converted.
+ * operations: a count, and 60 bytes for each. Everything before that list is the same as in the current format. So a
+ * record still has to be converted exactly if bytes are left over after its state has been decoded in the current
+ * format.
  */
 import { MalformedError, Reader } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -23,7 +24,10 @@ export class Format2Records {
   private constructor(
     readonly primitives: Primitives,
     readonly tags: BucketTags,
-    /** All records are in partitions below this number. */
+    /**
+     * An upper bound on the partition numbers of the data directory's records. It is the cluster's number of
+     * partitions, or the largest possible number if the directory's identity cannot be read.
+     */
     readonly partitions: number,
   ) {
     this.#encoder = new RecordEncoder(primitives);

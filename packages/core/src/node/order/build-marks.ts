@@ -22,9 +22,10 @@ const markKinds = ["reached", "built", "retired", "damaged", "begun"] as const;
 
 export interface BuildMark {
   /**
-   * `counted` and `index` say which secondary index this progress record is about. `counted` is the bucket's name
-   * combined with its kind of keys (see `countedAs`), and `index` is the index's ID. Both are empty if the record is
-   * about the rest of the sorted index: the entries that belong to no secondary index.
+   * `counted` and `index` say which secondary index this record of a build's progress is about. `index` is the index's
+   * ID. `counted` identifies its bucket, by the name under which the node counts that bucket's records (`countedAs`):
+   * the bucket's name, with a suffix if it is ordered or strongly consistent. Both are empty if the record is about the
+   * entries of the sorted index that belong to no secondary index.
    */
   readonly counted: string;
   readonly index: string;
@@ -36,8 +37,9 @@ export interface BuildMark {
 export interface FoundMarks {
   readonly marks: readonly BuildMark[];
   /**
-   * The store's count of how often it has lost the sorted index to damage (`Storage.orderLosses`), at the time when
-   * `marks` were read from that index. If the count has grown since, the progress that `marks` record is void.
+   * `marks` say how far each index has been built, and are stored in the sorted index itself. This is the store's count
+   * of how often it has lost the sorted index to damage (`Storage.orderLosses`), at the time when they were read. If
+   * the count has grown since, the indexes must be built again, whatever `marks` say.
    */
   readonly losses: number;
 }

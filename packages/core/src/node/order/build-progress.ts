@@ -7,11 +7,12 @@ import type { Build, Builds } from "./builds.js";
 
 export class BuildProgress {
   /**
-   * Records that all indexes which clients query have once been completely built. From then on, building a newly
-   * defined index does not make the node report that it is not ready.
+   * Undefined until all indexes that clients query have been completely built for the first time. From then on,
+   * building a newly defined index does not make the node report that it is not ready.
    *
-   * The value is the object `builds.base` at that time. If the sorted index is lost, that object is replaced, and the
-   * node is again not ready until it has rebuilt its indexes.
+   * It is then set to `builds.base`, the object that stands for the current sorted index, rather than to a plain flag.
+   * If the sorted index is lost, `builds.base` becomes a new object and no longer equals this one. So the node is again
+   * not ready until it has rebuilt its indexes.
    */
   #served: Build | undefined;
   /**

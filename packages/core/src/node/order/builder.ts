@@ -50,9 +50,9 @@ interface Read {
 /** What one step of the builder writes to the sorted index, in one batch. */
 interface Change {
   /**
-   * How often the store had rolled back writes or lost the sorted index (`Builder.#rollbacks`) before this step read
-   * its records. If that count has grown since, what the step has read may be stale, and this change must not be
-   * written.
+   * An index is built in steps, each of which reads some records and then writes one `Change`. This is how often the
+   * store had rolled back writes or lost the sorted index (`Builder.#rollbacks`) before the records were read. If that
+   * count has grown since, they may be stale, and the change must not be written.
    */
   readonly rollbacks: number;
   readonly removed?: readonly Uint8Array[];
@@ -63,7 +63,10 @@ interface Change {
 
 /** How often the index builder, while it has nothing to do, checks whether a bucket has gained or lost an index. */
 const LOOK_MS = 1_000;
-/** The longest pause before a step is tried again after the disk has refused it. The pause grows with each refusal. */
+/**
+ * The longest pause before the index builder tries again after the disk has refused one of its writes. The pause grows
+ * with each refusal.
+ */
 const REFUSED_PAUSE_MAX_MS = 10_000;
 const REMOVALS_AT_ONCE = 2_048;
 const RECHECKS_AT_ONCE = 256;
@@ -82,8 +85,8 @@ export class Builder {
         yield* this.#rest(LOOK_MS, IDLE);
         continue;
       }
-      // If the store has rolled back writes or lost the sorted index meanwhile, the step's data is stale. Skip it, and
-      // read again.
+      // `change` has what the next step of an index build is to write. If the store has rolled back writes or lost the
+      // sorted index since that step began to read its records, the change may be stale. Skip it, and read again.
       if (change.rollbacks === this.#rollbacks) {
         const error = yield* this.#save(change);
         refusals = error === undefined ? 0 : refusals + 1;
@@ -151,9 +154,15 @@ export class Builder {
   }
 
   /**
-   * Returns the next step in removing a dropped index: first the mark that says it is dropped, then its entries, and
-   * last all its marks. So a node that restarts in between finds the marks, and continues the removal. A step removes
-   * at most `most` entries, which the caller lowers while the disk refuses writes.
+   * Returns the next write in removing a dropped index. The sorted index has small notes (*marks*) on each index's
+   * state, such as how far it is built. The removal has three stages:
+   *
+   * 1. Write a mark that says that the index is dropped.
+   * 2. Remove the index's entries, at most `most` in one write. The caller lowers that number while the disk refuses
+   *    writes.
+   * 3. Remove all of the index's marks.
+   *
+   * So a node that restarts in between finds the marks, and continues the removal.
    */
   *#remove(build: Build, most: number): Task<Change | undefined> {
     const { storage, builds } = this.#options;
@@ -177,8 +186,9 @@ export class Builder {
    * computes their entries in the indexes of `builds`.
    *
    * Keys that are written during the read are left out, because such a write adds all of the key's entries itself
-   * (entry-writer.ts). Writes do that only while this task runs. So the caller must pass the result to the store before
-   * it waits for anything, or a later write could make the result stale.
+   * (entry-writer.ts). Once this task has returned, writes are no longer tracked in that way. If one then changed a key
+   * before the result is stored, the result would add the entries of the key's old value. So the caller must pass the
+   * result to the store before it waits for anything.
    */
   *#read(builds: readonly Build[], from: bigint, to: bigint): Task<Read> {
     const { environment, storage, replica, stats, tags, entries } = this.#options;
@@ -198,8 +208,9 @@ export class Builder {
       if (record === undefined) noteDamage(hash, tags.tagFor(id));
       else found.push({ hash, id, own: entries.entriesIn({ partition, hash, id }, record, builds) });
     };
-    // Scans one partition after another, until `take` says that this step of the build has read enough records. A step
-    // that stopped at the end of each partition would make even a small bucket need many steps.
+    // An index is built in steps, each of which reads a limited number of records. This scans one partition after
+    // another, and passes each record to `take`, which returns false when the step has read enough. A step that stopped
+    // at the end of each partition would make even a small bucket need many steps.
     function* scanPartitions(take: (record: StoredRecord) => boolean): Task<Scanned> {
       let hasRoom = true;
       const each = (record: StoredRecord): boolean => (hasRoom = take(record));

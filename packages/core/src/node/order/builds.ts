@@ -67,7 +67,10 @@ export class Build {
     return { counted: this.counted, index: this.index, kind, hash, tag };
   }
 
-  /** Updates the build's state in memory after `mark` has been written to disk. */
+  /**
+   * Updates the build's state in memory after `mark` has been written to disk. A mark is a note about the build, such
+   * as how far it has got, or that its index was dropped.
+   */
   saved(mark: BuildMark): void {
     if (mark.kind === "retired") this.retired = "saved";
     else if (mark.kind === "damaged") this.damaged.set(mark.hash, mark);
@@ -75,7 +78,10 @@ export class Build {
   }
 }
 
-/** The indexes of one bucket. */
+/**
+ * The secondary indexes of one bucket on this node: how they are defined, which of them writes must maintain, and how
+ * far each has been built.
+ */
 export interface BucketIndexes {
   readonly counted: string;
   readonly definitions: readonly IndexDefinition[];
@@ -181,8 +187,9 @@ export class Builds {
   }
 
   /**
-   * Replaces the list of builds for the given build's bucket. It also clears the bucket's cached definitions, so that
-   * the next call of {@link of} compares the builds with the definitions again.
+   * Replaces the list of index builds for the given build's bucket. It also clears the cached definitions of that
+   * bucket's indexes. The next call of {@link of} therefore reads them again, creates a build for each index that has
+   * none, and marks the builds of indexes that are no longer defined for removal.
    */
   #setBuilds({ counted }: Build, change: (builds: readonly Build[]) => Build[]): void {
     const bucket = counted.split("/")[0] as string;

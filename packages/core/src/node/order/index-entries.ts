@@ -17,11 +17,11 @@ export interface KeptIndex {
 }
 
 /**
- * The values of a record under whose index keys it must be listed.
+ * Returns the values of a record from which its entries in secondary indexes are computed.
  *
  * For a register, that includes the pending value in a transaction's intent, because a transaction is acknowledged
- * before its intents are applied. A record that is flagged `unlisted` because its values have expired has none, as in
- * `listingEntries`.
+ * before its intents are applied. A record that is flagged `unlisted` because its values have expired gives no values,
+ * so index queries skip it, just as range queries and scans do.
  */
 export function valuesToIndex(
   states: States,

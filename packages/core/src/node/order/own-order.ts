@@ -80,9 +80,11 @@ export class OwnOrder {
   }
 
   /**
-   * The progress of the unfinished index builds, or undefined if there are none. The call also notices when all indexes
-   * that clients query are built. From then on, building a newly defined index does not make the node report that it is
-   * not ready.
+   * Returns the progress of the unfinished index builds, or undefined if there are none.
+   *
+   * After its start, a node reports that it is not ready (to load balancers, for example) until all indexes that
+   * clients query are built. As a side effect, this call records when that has happened, so that indexes which are
+   * defined later do not make the node unready again.
    */
   progress(): OrderProgress | undefined {
     return this.#progress.look(this.unfinished);
@@ -107,9 +109,10 @@ export class OwnOrder {
   }
 
   /**
-   * Returns the key hashes of the records that lack their entries in the given index, because they were damaged when it
-   * was built. Only records that may belong to one bucket are included, which `counted` names (see `countedAs`). This
-   * node cannot claim that a query's results are complete in a range that could contain such a record.
+   * Returns the key hashes of one bucket's records that lack their entries in the given index, because they were
+   * damaged when it was built. `counted` names the bucket (see `countedAs`). The bucket of a damaged record cannot
+   * always be determined, and such records are included too. This node cannot claim that a query's results are complete
+   * in a range that could contain one of these records.
    */
   doubts({ damaged }: Build, counted: string): bigint[] {
     const { tags } = this.#options;
@@ -126,9 +129,9 @@ export class OwnOrder {
   mend(key: KeyId, suspects: readonly Uint8Array[], done: () => void = () => {}): void {
     const { environment, storage, replica, entries } = this.#options;
     replica().hold(key, (_, release) =>
-      // `hold` locks the record, and also provides it, but without the versions from before a deletion of its bucket.
-      // Those versions keep their index entries until they are removed from disk, so read the record directly from the
-      // store.
+      // Compute which index entries the key's record should have. `hold` locks the record, and also provides it, but
+      // without the versions from before a deletion of its bucket. Those versions keep their index entries until they
+      // are removed from disk, so read the complete record directly from the store.
       storage.get({ partition: key.partition, hash: key.hash, key: key.id }, (outcome) => {
         const record =
           outcome.kind === "found" ? decodeRecord(environment.primitives, key.hash, outcome.value) : undefined;

@@ -1,7 +1,7 @@
 /**
  * Computes a record's entries in two spaces of the sorted index: `due` lists the times at which values expire or
- * tombstones can be removed, and `open` lists conflicts, intents and outboxes. A key with a single value that never
- * expires has no such entry, and a key without such a value has at least one (I567).
+ * tombstones can be removed, and `open` lists conflicts, intents and outboxes. The ordinary record, with exactly one
+ * value that never expires, has no such entry. Every other record has at least one (I567).
  */
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -18,8 +18,9 @@ import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 
 /**
- * Reads the fields of a simple state, such as a single version, directly from its bytes. Deletes and writes with a TTL
- * need index entries from this file, and take the fast path, whose purpose is to avoid decoding states.
+ * A reusable reader that takes the fields of a simple state, such as a single version, directly from its bytes. Deletes
+ * and writes with a TTL get their entries for expiry and garbage collection from this file. They take the fast path,
+ * which avoids decoding states, so this reader is used to avoid that here too.
  */
 const plain = /* @__PURE__ */ new PlainState();
 
@@ -57,10 +58,13 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
   }
   if (lane === lanes.kept && reapMs !== Infinity)
     entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapMs, traits: 0, sinceMs }));
-  // A large value that has expired is removed from its record before the record itself is garbage collected. That is
-  // pointless for values that expire at `goesMs` or later, because the whole record is collected just as early. This
-  // applies only if the record is collected soon after its last expiry (the lane `soon`), and its bucket is not linked
-  // to another site, in which case it would have a `number`.
+  // A large value that has expired is normally removed from its record early, before the record itself is garbage
+  // collected. `goesMs` is the expiry time from which that is pointless, because the whole record is collected just as
+  // soon. It is the record's last expiry time if both of these hold, and otherwise Infinity:
+  //
+  // - The record may be collected shortly after its last expiry (`lanes.soon`).
+  // - Its bucket is not linked to another site, which could delay that. Only records of linked buckets have a `number`,
+  //   their place in the change feed.
   const goesMs = lane === lanes.soon && number === undefined ? (expiries.at(-1) as number) : Infinity;
   const mayHaveValues = state !== undefined || body.length > limits.emptiedBytesMin;
   if (mayHaveValues && (expiries[0] ?? Infinity) < goesMs)
@@ -72,9 +76,9 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
  * which frees their bytes early. No entry is needed for values that expire at `goesMs` or later, when the whole record
  * is removed anyway.
  *
- * An edit of a JSON value may still have its life extended by a concurrent edit, so it must wait for more conditions
- * than other values. The two kinds therefore go into different *lanes*, the sections into which the index's space `due`
- * is divided.
+ * An edit of a JSON value can have its life extended by a concurrent edit at a linked site, so it may be removed only
+ * once that site's edits have arrived. Other values need not wait for that. The two kinds therefore go into different
+ * *lanes*, sections of the index's space `due` that the garbage collector reads separately.
  */
 function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: number, entries: Uint8Array[]): void {
   for (const lane of [lanes.value, lanes.edit]) {

@@ -21,11 +21,14 @@ export function wrongClockRefusal(offMs: number): Outcome<never> {
 
 /**
  * Refuses a write that depends on the time (it has a TTL, or its bucket is last-write-wins) while this node cannot tell
- * which time is right. `copies` is the write's W. Returns undefined if the write may go on.
+ * which time is right. Returns undefined if the write may go on. `copies` is the write's W: a node that has not heard
+ * any other member's clock yet accepts such a write only if W is 1.
  */
 export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<never> | undefined {
-  // This node has not heard any other member's clock since its start, so it cannot check its own. Refuse a write with W
-  // above 1 for now. Such a write needs another member anyway, and once one is reachable, the clocks can be compared.
+  // This node has not heard any other member's clock since its start, so it cannot check its own. If this
+  // time-dependent write has a W above 1, refuse it for now. It needs another member anyway, and once one is reachable,
+  // the clocks can be compared. A write with a W of 1 is let through, because it is meant to succeed even on an
+  // isolated node.
   if (doubt.isAlone && copies > 1) {
     const detail =
       "this write depends on the time, and this node has heard no other member's clock since its start; try again, or ask another node";

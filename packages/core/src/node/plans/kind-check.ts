@@ -28,15 +28,18 @@ export function kindRefusal(
   if (isItem(id) && !ordered && via !== "member" && via !== "dynamodb") {
     return unconfirmed(fail(via === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
   }
-  // The key's id encodes another kind of bucket (consistent, ordered or neither) than the bucket has. In these cases
-  // that is not the client's mistake: a node has built the id, before it had heard of the bucket's creation or
-  // deletion. So a retry will succeed. The last case is a client's key in an ordered bucket, where it is the node that
-  // adds the empty sort key to the id.
+  // The key's id encodes another kind of bucket (consistent, ordered or neither) than the bucket has. That is not the
+  // client's mistake if a node has built the id, before it had heard of the bucket's creation or deletion. A retry will
+  // then succeed. A node has built the id if:
+  //
+  // - the request came over HTTP or the DynamoDB API, or was forwarded by another member, or
+  // - the id is wrong only about whether the bucket is ordered. It is the node that adds the empty sort key to a
+  //   client's key in an ordered bucket.
   if (via === "http" || via === "dynamodb" || via === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
-  // The client has addressed a strongly consistent bucket as an eventually consistent one. The error code is
-  // `bad-parameter` and not the more exact `kind-fixed`, because clients of release 0.1 get this refusal too, and do
-  // not know that code.
+  // The client has addressed a strongly consistent bucket as an eventually consistent one. The usual error code for a
+  // request that does not fit its bucket's kind is `kind-fixed`. This one gets the general `bad-parameter`, because
+  // clients of release 0.1 get this refusal too, and do not know that code.
   if (isConsistent)
     return fail(
       "bad-parameter",

@@ -13,8 +13,10 @@ type Answer = (message: Message) => void;
 const REFUSAL: Message = { kind: "failed", failure: fail("kind-fixed", "the bucket is consistent or ordered").failure };
 
 /**
- * Wraps `answer`, so that a reply about a key id of the wrong kind for its bucket (a stray) counts for no quorum. The
- * state in such a request is stored all the same, because a hint may deliver a write that was acknowledged earlier.
+ * A member that has missed the creation of a consistent or ordered bucket builds its key ids as for an ordinary bucket.
+ * Such an id is a *stray*. If `request` is about a stray, this wraps `answer` so that the reply counts for no quorum. A
+ * state that the request brings is stored all the same, because it may be a hint's delivery of a write that was
+ * acknowledged earlier.
  */
 export function fencingStrays(buckets: Pick<Buckets, "kinds" | "isStray">, request: Message, answer: Answer): Answer {
   if (buckets.kinds.size === 0) return answer;

@@ -29,9 +29,10 @@ export function positionByHash(hash: bigint, id: Uint8Array): Uint8Array {
 }
 
 /**
- * Release 0.2 lists keys in the order of their hashes, and its request says where to continue by a hash and a key's ID.
- * This computes the two from `cut`, the boundary up to which the list has been read. That boundary must be the start of
- * a partition, or lie directly after a key's position.
+ * Release 0.2 lists keys in the order of their hashes, and a request to a member of that release says where to continue
+ * by a hash and a key's ID. This extracts the two from `cut`, the byte string up to which the list has been read. It
+ * handles only two forms of `cut`: the start of a partition, and a result of {@link positionByHash} with one more byte,
+ * which stands for the place directly after that key.
  */
 export function placeAt(cut: Uint8Array): Pick<ListKeys, "fromHash" | "afterId"> {
   if (cut.length <= ID_AT) return { fromHash: 0n, afterId: NOTHING };

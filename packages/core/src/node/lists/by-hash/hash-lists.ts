@@ -97,10 +97,11 @@ export class HashLists {
 
 /**
  * Whether the coordinator of a list of keys may rely on this replica's record of a register. If a majority of the
- * owners reports the same such record, that shows whether the key has a value, without reading it (I359).
+ * owners reports the same such record, the coordinator knows whether the key has a value, and needs no separate read of
+ * that key (I359).
  *
- * As in a read, the record must be a vote from the partition's current epoch. If it has an intent or an expired value,
- * the key must be read individually.
+ * As in a read, this replica must have stored the state by voting for it, in the partition's current epoch, and not
+ * merely received it through repair. The state must also have no intent and no expired value.
  */
 function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
   if (voted !== true || phase !== STABLE || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;

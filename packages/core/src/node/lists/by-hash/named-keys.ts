@@ -8,22 +8,28 @@ import { hashesBeside, sortStartOf } from "../../../base/key-id.js";
 import type { Primitives } from "../../../base/primitives.js";
 
 /**
- * When the keys of an ordered bucket are listed by hash, the paging cursor names the keys that were already returned
- * and may have further items. It names at most this many, because it must fit into a URL. In a bucket with more than
- * about 20 million keys, a key may therefore be listed again on a later page.
+ * The most keys that a paging cursor can remember, since it must fit into a URL.
+ *
+ * When an ordered bucket's keys are listed by hash, the items of all keys whose hashes begin with the same 16 bits are
+ * interleaved. If a page ends among them, the cursor must remember which of those keys were already returned. With more
+ * than about 20 million keys, one of the 65,536 prefixes can have more keys than this, and a key may then be listed
+ * again on a later page.
  */
 const REMEMBERED_MAX = 384;
 
 export class NamedKeys {
   /**
-   * The hashes of the keys that the list has already returned, computed without a sort key. The hash of each item of
-   * such a key has the same first 16 bits as the key's own.
+   * The keys of an ordered bucket that the current listing has already returned, as their hashes. A hash is computed
+   * without the sort key, so that all items of one key give the same one.
    */
   readonly #hashes = new Set<bigint>();
 
   constructor(readonly primitives: Primitives) {}
 
-  /** Whether the list has already returned the key to which the item with this ID belongs. */
+  /**
+   * Whether the current listing of an ordered bucket's keys has already returned the key to which the item with this ID
+   * belongs.
+   */
   has(id: Uint8Array): boolean {
     return this.#hashes.has(this.#hashOf(id));
   }
@@ -37,8 +43,9 @@ export class NamedKeys {
   }
 
   /**
-   * Writes into a paging cursor the keys that the list has already returned, as far as they may have further items on
-   * later pages. The next page begins at `hash`, so those are the keys whose hashes have the same first 16 bits.
+   * Writes into a paging cursor those of the keys already returned that may have further items on later pages. Items
+   * are listed in the order of their hashes, and all items of a key share the first 16 bits of the key's own hash. The
+   * next page begins at `hash`, so only keys with the same first 16 bits as `hash` can have items on both sides of it.
    */
   write(writer: Writer, hash: bigint): void {
     const { from, to } = hashesBeside(hash);
@@ -48,7 +55,8 @@ export class NamedKeys {
   }
 
   /**
-   * Restores the listed keys from a cursor.
+   * Reads from a paging cursor the keys that earlier pages have returned, and that may have further items, so that they
+   * are not returned again.
    *
    * @throws MalformedError if the cursor is invalid
    */

@@ -49,9 +49,9 @@ export class BucketFacts {
   #serial = 0;
 
   /**
-   * `onChange` is called for each bucket whose gossiped facts have changed. `lost` is set if a member has gone back to
-   * an older fact, because it was started from an old copy of its data directory. It is the entry that this member had
-   * published before, which must not be undone (I80).
+   * `onChange` is called for each bucket whose gossiped facts have changed. Its argument `lost` is normally undefined.
+   * But a member that was started from an old copy of its data directory goes back to older facts. `lost` then has the
+   * settings and deletion which that member had published before, and which must not be undone (I80).
    */
   constructor(
     readonly primitives: Primitives,

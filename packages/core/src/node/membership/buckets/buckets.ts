@@ -39,7 +39,8 @@ export interface BucketsOptions {
   readonly stamp: (floor: Stamp) => Stamp;
   /**
    * Called when this node learns of a bucket's deletion, and at its start for each deletion that it knows. `isOwn` says
-   * whether this member publishes the deletion.
+   * whether the deletion is among this node's own facts. It is if this node has made the deletion, or has taken it over
+   * from a member that lost it.
    */
   readonly onDeleted: (bucket: string, isOwn: boolean) => void;
 }
@@ -80,11 +81,15 @@ export class Buckets {
    */
   readonly #lastDeletedAt = new Map<string, Stamp>();
   /**
-   * For each deleted bucket, the value that the counter {@link deletionsHeard} had just after this node heard of its
-   * deletion.
+   * {@link deletionsHeard} counts the deletions of buckets that this node has heard of. This map has, for each deleted
+   * bucket, the count just after its deletion. A request notes the count when it begins, and can tell from this map
+   * whether its bucket was deleted since.
    */
   readonly #heardAs = new Map<string, number>();
-  /** For each bucket whose entry is being written to disk, the queue of further edits that wait for that write. */
+  /**
+   * For each bucket for which this node is writing a change of the settings or a deletion to disk, the queue of further
+   * changes that wait for that write.
+   */
   readonly #turns = new Map<string, (() => void)[]>();
   /**
    * The number of buckets that have no settings yet, and whose first settings are being written to disk. They already
@@ -244,7 +249,10 @@ export class Buckets {
     return this.#options.environment.clock.wallMs() < stampMs(stamp) + limits.receiptLifeMs;
   }
 
-  /** The bucket deletions that this member publishes, with their timestamps. */
+  /**
+   * The deletions of buckets that are among this node's own facts, with their timestamps. These are the ones that it
+   * has made, or has taken over from a member that lost them.
+   */
   ownDeletions(): Map<string, Stamp> {
     const own = [...this.#deletedAt.keys()].map((bucket) => [bucket, this.#facts.own(bucket).deletedAt] as const);
     return new Map(own.filter(([, stamp]) => stamp !== NO_STAMP));
@@ -342,9 +350,9 @@ export class Buckets {
   }
 
   /**
-   * After a deleted bucket's keys have been removed, this member still gossips the time of the deletion (`resetAt`),
-   * for retries of earlier writes. This method stops that for the deletions that are so old that no such retry can
-   * come.
+   * After a deleted bucket's keys have been removed, this member still gossips the time of the deletion (`resetAt`). A
+   * retry of a write needs that time to ignore deduplication records from before it, whose writes were deleted with the
+   * bucket. This method stops gossiping the time for deletions that are so old that no such retry can come.
    */
   forgetOldDeletions(): void {
     const isOver = ({ deletedAt, resetAt }: BucketEntry): boolean =>
@@ -398,9 +406,12 @@ export class Buckets {
 
   /**
    * Applies `edit` to the bucket's *entry*, the settings and deletion that this member gossips for it, and publishes
-   * the result. The entry includes all settings that are in effect, each with its original timestamp. If this member
-   * still gossips outdated settings of the bucket in the format of release 0.1, it can then withdraw them without
-   * losing any that are valid.
+   * the result.
+   *
+   * The entry includes all settings that are in effect, each with its original timestamp, and not only the changed
+   * ones. That matters if this member still gossips an outdated fact about the bucket in the format of release 0.1. Any
+   * setting in that fact that is still valid is repeated in the new entry, so the fact can be withdrawn once the entry
+   * is on disk.
    */
   #write(bucket: string, edit: Edit, done: Reply<true>): void {
     const facts = this.#facts;

@@ -12,12 +12,13 @@ import { bucketChangeProblem, PARTED, type Parted } from "../../api/bucket-chang
 import { isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry, type Setting } from "../facts/bucket-entry.js";
 
 /**
- * A bucket's merge rules and indexes can be changed one at a time. Such a change (a *part*) gets a timestamp that
- * exceeds the bucket's known ones by at least this much.
+ * A bucket's merge rules and indexes can be changed one at a time. Such a change (a *part*) gets a timestamp that is
+ * higher by at least this much than every timestamp in the bucket's settings.
  *
- * The reason is that other members may concurrently republish the complete set of rules or indexes, each time with a
- * timestamp that is higher by one, and a newer complete set would override the part. The lead only matters if the known
- * timestamps are in the future, because a clock was ahead.
+ * The reason is that other members may concurrently republish the complete set of rules or indexes, each time adding
+ * one to its timestamp, and a newer complete set would override the part. Normally the part's timestamp is the current
+ * time, which is far enough ahead anyway. The lead is needed only if the settings have timestamps in the future, from a
+ * clock that was ahead.
  */
 export const PART_STAMP_LEAD = 64;
 
@@ -92,9 +93,11 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
 
 /**
  * A change of a single merge rule or index is stored as a setting of its own (a *part*), which release 0.4 does not
- * read. This function therefore repeats such changes in the bucket's complete settings `merge` and `indexes`. The
- * timestamp of a complete setting rises by just one, so that it overrides neither the parts nor a user's concurrent
- * change of that setting.
+ * read. This function therefore repeats such changes in the bucket's complete settings `merge` and `indexes`.
+ *
+ * A complete setting overrides all parts that are older than it. So it does not get the current time as its timestamp,
+ * but its previous timestamp plus one. It thereby replaces its previous value, but stays older than the parts, and than
+ * a user's concurrent change of the complete setting.
  */
 export function repeated(entry: BucketEntry, by: number, resetAt: Stamp): BucketEntry {
   return withWholes(entry, outdatedWholes(entry), by, (setting) =>
@@ -129,13 +132,17 @@ function mayBeRemoved(entry: BucketEntry, setting: Parted, name: string): boolea
   const whole = entry.settings.get(setting);
   const parts = new Map(partsOf(entry, setting));
   if (parts.has(name)) return true;
-  // `by` is the member that has changed the setting. It is 0 for the defaults of a new bucket, from which nobody has
-  // removed a rule or index.
+  // `whole` is the complete setting `merge` or `indexes`, and `by` is the member that last replaced it. If there is no
+  // such member (0), the setting still has the default of a new bucket, so no rule or index was removed by replacing
+  // it.
   if (whole === undefined || whole.by === 0) return false;
   return parts.size === 0 || [...jsonByName(JSON.parse(whole.json)).keys()].some((each) => !parts.has(each));
 }
 
-/** Returns the changes of individual merge rules (by path) or indexes (by name) in the entry, the newest first. */
+/**
+ * Returns the changes of individual merge rules (by path) or indexes (by name) that are among a bucket's gossiped
+ * settings, the newest first.
+ */
 function partsOf({ settings }: BucketEntry, setting: Parted): (readonly [string, Setting])[] {
   return [...settings]
     .filter(([name]) => name.startsWith(`${setting} `))

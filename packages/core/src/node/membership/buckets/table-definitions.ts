@@ -9,8 +9,9 @@ import { entryOf, type BucketEntry } from "../facts/bucket-entry.js";
 const SETTING = "table";
 
 /**
- * Returns the bucket entry that publishes a table's definition and settings. It uses the table's revision as the
- * timestamp, and 0 as the author, so that every member that publishes this revision creates the same entry.
+ * Converts a DynamoDB table's definition and settings into the form in which members gossip a bucket's settings, each
+ * with a timestamp and an author. The timestamp is the definition's version number (`revision`), and the author is 0.
+ * So every member that publishes this version creates exactly the same data.
  */
 export function tableEntryOf({ settings, definition, revision }: TableBucket): BucketEntry {
   const entry = entryOf(settings, revision as Stamp, 0);

@@ -24,8 +24,9 @@ interface ClockSample {
 }
 
 /**
- * The range of times that the live members' clocks show, for as long as no majority of the members has agreed on the
- * time since this node's start.
+ * The earliest and the latest time that the live members' clocks show. A node that has just started does not know which
+ * of them is right, and so works with this range. It stops doing so permanently once a majority of all members has
+ * agreed on the time.
  */
 export interface ClockDoubt {
   readonly earliestMs: number;
@@ -122,7 +123,8 @@ export class ClusterClock implements Clock {
   wallMs(): number {
     const wallMs = wallMsOf(this.machine);
     const monotonicMs = this.machine.monotonicMs();
-    // This machine's clock has been set since the last comparison, so compare again.
+    // If this machine's wall clock has jumped since it was last compared with the other members' clocks, compare it
+    // with them again.
     if (!(Math.abs(wallMs - monotonicMs - this.#judgedMs) <= limits.clocksApartMs)) this.#judge();
     const nowMs = this.#followsMachine ? wallMs : Math.floor(monotonicMs + (this.#offsetMs as number));
     if (nowMs < this.#lastMs && this.#lastMs - nowMs <= limits.clockSkewMaxMs) return this.#lastMs;
@@ -136,7 +138,8 @@ export class ClusterClock implements Clock {
    * How far this machine's clock is ahead, if most members differ from it by more than `clockSkewMaxMs`; otherwise 0.
    */
   get offMs(): number {
-    // The call compares the clocks again if the machine's clock has just been set.
+    // Call `wallMs` only for its side effect. If this machine's clock has just been set, it compares that clock with
+    // those of the other members again, which brings `#isOff` up to date.
     this.wallMs();
     return this.#isOff ? this.aheadMs() : 0;
   }
@@ -196,7 +199,10 @@ export class ClusterClock implements Clock {
     return this.#waiting === undefined;
   }
 
-  /** Calls `run` as soon as the time is known, or after `withinMs`. */
+  /**
+   * Calls `run` as soon as this node, after its start, has learned the cluster's time from other members or has given
+   * up waiting for them. It is called after `withinMs` at the latest.
+   */
   whenKnown(withinMs: number, run: () => void): void {
     if (this.#waiting === undefined) return run();
     let isDone = false;
@@ -226,7 +232,10 @@ export class ClusterClock implements Clock {
     this.#judge();
   }
 
-  /** The clock readings that every gossip message contains. */
+  /**
+   * Returns the two times that every gossip message contains: this machine's own wall clock, and the cluster's time.
+   * The latter is 0 until a majority of the members has agreed on it.
+   */
   toSay(): ClockSaid {
     const clusterMs = this.#isProven ? this.wallMs() : 0;
     return { wallMs: wallMsOf(this.machine), clusterMs };

@@ -47,7 +47,7 @@ export class Pauses {
     return this.#stoodAtMs;
   }
 
-  /** A lower bound on the duration of the last pause. */
+  /** A lower bound on how long this process was last paused, for example by SIGSTOP or a frozen VM. */
   get lengthMs(): number {
     return this.#wokeAtMs - this.#stoodAtMs;
   }
@@ -109,9 +109,11 @@ export class Pauses {
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
-    // A punctual timer alone does not show that all requests that piled up during a pause were read. Node.js accepts
-    // only one connection in each turn of the event loop, and on a busy machine very few turns may pass before the
-    // timer. So `queued`, which counts the waiting connections and requests that were taken in, must be unchanged too.
+    // After this process was paused, requests have piled up in its sockets. They count as read once the timer below
+    // fires on time, which shows that the event loop is idle. But that alone is not enough: Node.js accepts only one
+    // connection in each turn of the event loop, and on a busy machine very few turns may pass before the timer. So
+    // `queued`, which counts the waiting connections and requests that were taken in, must also stay unchanged while
+    // the timer runs.
     const { queued } = this.network;
     this.clock.after(READING_STEP_MS, () => {
       this.notice();

@@ -10,7 +10,10 @@ import { isSettingName, bucketChangeProblem, PARTED } from "../../api/bucket-cha
 
 export interface Setting {
   readonly stamp: Stamp;
-  /** The instance id of the member that made the change. It breaks ties between equal timestamps. */
+  /**
+   * The instance id of the member that gave this setting of a bucket its value. It breaks ties between equal
+   * timestamps.
+   */
   readonly by: number;
   /**
    * The setting's value. It is kept as JSON, so that a member can pass on a setting that only a later release knows.
@@ -33,8 +36,9 @@ export interface BucketEntry {
 }
 
 /**
- * The value of a *slot*: one of the numbered facts in which a member publishes its entries about buckets, one bucket in
- * each. Gossip can replace a fact but not remove it, so a member reuses the slot of a deleted bucket for another one.
+ * The value of a *slot*: one of the numbered facts in which a member publishes the settings and the deletion of
+ * buckets, one bucket in each. Gossip can replace a fact but not remove it, so a member reuses the slot of a deleted
+ * bucket for another one.
  */
 export interface BucketSlot extends BucketEntry {
   /**

@@ -56,11 +56,14 @@ export interface FactStoreOptions {
  * them.
  */
 interface News {
-  /** A sequence number, in the order in which the gossip messages arrived. */
+  /**
+   * The sequence number of the gossip message that brought these facts, in the order of arrival. It is used to keep an
+   * older value of a fact from being applied after a newer one.
+   */
   readonly number: number;
   readonly facts: readonly Change[];
   readonly instances: ReadonlySet<number>;
-  /** The names of the facts, as `instance/key`. */
+  /** The names, as `instance/key`, of the durable facts that one gossip message has added, changed or removed. */
   readonly names: readonly string[];
   readonly done: () => void;
 }
@@ -86,9 +89,10 @@ export class FactStore {
   #waiting: readonly News[] = [];
   #newsCount = 0;
   /**
-   * Urgent facts, such as bucket settings, may take effect before they are on disk. For each fact that did, this has
-   * the sequence number of the gossip message that brought it (`News.number`). When this or an earlier message reaches
-   * the disk later, its value of that fact is not reported to the watchers again.
+   * A gossiped fact normally takes effect, by a call of the callbacks registered with {@link watch}, once it is on
+   * disk. Urgent facts, such as bucket settings, may take effect earlier. For each fact that did, this has the sequence
+   * number of the gossip message that brought it (`News.number`). When the facts of that message or an earlier one have
+   * finally been stored, the callbacks are not called for that fact again, since its value there is no newer.
    */
   readonly #toldEarly = new Map<string, number>();
 
@@ -236,9 +240,12 @@ export class FactStore {
   }
 
   /**
-   * Whether a change of a gossiped fact takes effect even if it cannot be written to disk, because a watcher has
-   * declared such facts urgent. The disappearance of a fact is never urgent. It means that the author has lost the
-   * fact, so this member may have to publish it instead, and needs its disk for that (I80).
+   * Whether a change of a gossiped fact takes effect even if it cannot be written to disk. That is so if a caller of
+   * {@link watch} has declared such facts urgent.
+   *
+   * The disappearance of a fact is never urgent. It means that the fact's author was started from an old copy of its
+   * data directory. So that the cluster does not lose the fact, this node may have to publish it as its own, and needs
+   * its disk for that (I80).
    */
   #isUrgent({ key, value }: Change): boolean {
     return value !== undefined && this.#watches.some(({ prefix, isUrgent }) => isUrgent && key.startsWith(prefix));
@@ -302,8 +309,9 @@ export class FactStore {
 }
 
 /**
- * The highest plausible number of a member's start. Starts are counted from 1, but after `kvorum reinstate` from the
- * seconds since 1970. The year 2026 is a lower bound for that time, in case this node's clock is far behind.
+ * The highest plausible number of a member's start. Starts are counted from 1, but `kvorum reinstate` sets the count to
+ * the seconds since 1970. So the limit is the current time in seconds, plus a margin. The current time is taken to be
+ * at least the year 2026, so that a node whose clock is far behind does not reject valid numbers.
  */
 function bootsMax(wallMs: number): number {
   return Math.max(wallMs / 1_000, YEAR_2026_SECONDS) + limits.bootsAheadMax;

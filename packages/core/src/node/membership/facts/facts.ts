@@ -38,14 +38,14 @@ export const bucketPrefix = "fact/bucket/";
  */
 export const slotPrefix = "fact/buckets/";
 /**
- * A member publishes this fact to announce three abilities of its release. It understands the facts about buckets under
- * `slotPrefix`. It can confirm to another member that an administrative change is on its disk (decision 61). And it can
- * decode keys' states in the binary format 3.
+ * A member publishes this fact to announce three abilities of its release. It understands the facts in which each
+ * setting of a bucket has its own timestamp (those under `slotPrefix`). It can confirm to another member that an
+ * administrative change is on its disk (decision 61). And it can decode keys' states in the binary format 3.
  */
 export const adminKey = "fact/admin";
 /**
- * This fact says that no member runs release 0.1 any more. Members of release 0.3 wait for it before they use later
- * formats.
+ * This fact says that no member runs release 0.1 any more. Members of release 0.3 wait for it before they write keys'
+ * states in the binary format 3, which 0.1 cannot read.
  */
 export const upgradedKey = "fact/upgraded";
 /**
@@ -154,7 +154,8 @@ export interface RingState {
 
 /**
  * A member's report of its unfinished work: the hints that it has yet to deliver, and the partitions that it has yet to
- * receive. Times are milliseconds since the epoch by its wall clock, or 0 if there is no such work.
+ * receive. `oldestHintMs` and `oldestTransferMs` say since when the oldest of each has been pending, or are 0 if there
+ * is none. All times are milliseconds since the epoch, by that member's wall clock.
  */
 export interface BacklogFact {
   readonly hints: number;
@@ -203,8 +204,9 @@ function problemIn(primitives: Primitives, key: string, value: Uint8Array, stamp
   if (key.startsWith(memberPrefix)) {
     const event = decodeMembershipEvent(reader);
     if (event.stamp > stampMax) return TOO_LATE;
-    // The key must match the event's id. Otherwise every member would think that the event's author has lost it, and
-    // publish it again.
+    // A membership event, such as a join, must be gossiped under the key that follows from its id. Members look for
+    // each event that they know under that key. If they did not find it there, they would all conclude that its author
+    // has lost it, and publish it again.
     if (key !== memberPrefix + membershipEventId(event)) return "a membership event under the key of another";
     return memberProblem(event.name) ?? ("zone" in event ? zoneProblem(event.zone) : undefined);
   }

@@ -16,13 +16,16 @@ export const PROOF_BYTES = 4 + 6 + HASH_BYTES;
 
 export interface StartProofOptions {
   readonly primitives: Primitives;
-  /** The data directory's secret key. */
+  /**
+   * The secret key that is stored in the data directory, and never sent. The node signs its starts and ticks with it,
+   * so a valid signature can only come from this directory or a copy of it.
+   */
   readonly key: Uint8Array;
   /** The random id of this process, which it sends in the handshake of each connection. */
   readonly process: number;
   /**
-   * The node's current start (last), preceded by the earlier starts for which the cluster has not confirmed that the
-   * data directory is not an old copy.
+   * The node's unconfirmed earlier starts, oldest first, followed by its current start. A start is unconfirmed if the
+   * other members never ruled out that it ran on an old copy of the data directory.
    */
   readonly starts: readonly StartMark[];
   /** The most recent starts of the data directory, including the confirmed ones. */
@@ -48,9 +51,13 @@ export class StartProof {
   }
 
   /**
-   * Says who created a signed mark of a start that was published in this node's name. `own`: this data directory, at
-   * this start or an earlier one. `copy`: a process on a copy of the directory, which was started more often, or has a
-   * different start with the same number. `forged`: a process without the directory's key.
+   * At each start, a node publishes a *mark*: that start's number and random id, signed with a secret key that is
+   * stored in its data directory. This says who created a mark that was published in this node's name:
+   *
+   * - `own`: this data directory, at this start or an earlier one.
+   * - `copy`: a process on a copy of the directory, which was started more often, or has a different start with the
+   *   same number.
+   * - `forged`: a process without the secret key.
    */
   judge(mark: Uint8Array | undefined): "own" | "copy" | "forged" {
     return this.#judge(mark, this.#options.starts);
@@ -77,17 +84,18 @@ export class StartProof {
   }
 
   /**
-   * Returns a proof that this node has the data directory's key, for another process that has connected under this
-   * node's instance id. That process learns from it that the two run on copies of one directory. `process` is its
-   * random id.
+   * Called when another process has connected under this node's instance id. `process` is the random id that it sent in
+   * its handshake. Returns that id, signed with the secret key that is stored in this node's data directory. If the
+   * other process computes the same signature with its own key, it knows that the two run on copies of one directory.
    */
   answerTo(process: number): string {
     return this.#hashOf(process).reduce((text, byte) => text + byte.toString(16).padStart(2, "0"), "");
   }
 
   /**
-   * Whether the text of a refusal contains a proof from {@link answerTo} that was made with this data directory's key,
-   * and for this process.
+   * Called with the text with which another process has refused this node's connection, claiming to be the same member.
+   * Returns whether the text proves that claim: whether it contains this process's random id, signed with this data
+   * directory's secret key ({@link answerTo}). Only a process on a copy of the directory can have made that signature.
    */
   isAnswer(text: string): boolean {
     return text.includes(this.answerTo(this.#options.process));

@@ -7,7 +7,10 @@ import type { Address } from "../../../ports/network.js";
 import type { Log } from "../../environment.js";
 import type { Callee, Calls } from "../../rpc/calls.js";
 
-/** How long a node that starts at a new address waits for a response from its former address. */
+/**
+ * A node that starts at a new address first contacts its former one. Its data directory may be a copy, and the original
+ * node may still be running there. This is how long it waits for a response.
+ */
 const FORMER_WAIT_MS = 1_000;
 
 /** After this time without any other member, the node writes a warning to the log, and then again every hour. */
@@ -102,8 +105,9 @@ export class Contact {
   }
 
   /**
-   * This node has connected to itself at `address`. That is harmless, but a member that published this address may be
-   * unreachable. Logged once.
+   * Called when this node has connected to `address`, and has reached itself. That does no harm to this node. But if
+   * another member has published that address as its own, messages for that member arrive here instead. The finding is
+   * logged once, as a warning if such a member has been heard from.
    */
   metItself(address: Address): void {
     const rivals = this.#options.saidToBeAt(address);

@@ -74,8 +74,9 @@ export class GossipRounds {
   }
 
   /**
-   * Starts an additional round with more members. It does not increase the heartbeat, because the intervals of
-   * heartbeats show whether a member is alive.
+   * Starts an extra round of gossip, with more members (`SPREAD_FANOUT`) than a periodic round contacts. It does not
+   * increase this node's heartbeat, because the other members judge from the regular intervals of heartbeats whether it
+   * is alive.
    */
   spread(): void {
     const { scope, rng, peers } = this.#options;
@@ -88,8 +89,9 @@ export class GossipRounds {
   }
 
   /**
-   * Sends a member the signed records (`marks`) of the starts that were published under its instance id. By verifying
-   * them, it can recognize that a copy of its data directory has been running.
+   * Sends a member the `marks` that were published under its instance id. Each is the number and random id of a start,
+   * signed with the secret key in that member's data directory. If the member finds a valid signature on a start that
+   * it did not make itself, it knows that a copy of its directory has been running.
    */
   sendMarks(instance: number, marks: readonly Uint8Array[], link: Link): void {
     const deltas = marks.map((value) => ({
@@ -104,8 +106,11 @@ export class GossipRounds {
   }
 
   /**
-   * Processes one gossip message, and replies on its connection. `notice` is called at once, and `act` when the durable
-   * facts in the message are on disk.
+   * Processes one gossip message, and replies on its connection. Both callbacks get what the message has brought: the
+   * members whose heartbeats have advanced, and the changed facts. `notice` is called at once, for what must not wait
+   * for the disk, such as heartbeats. `act` is called when the message's durable facts are on disk, so that the node
+   * can use them.
+   *
    * @throws MalformedError if the message, or a part of it, is something that no correct member sends. Its valid parts
    * have been processed by then.
    */

@@ -74,7 +74,10 @@ export class Liveness {
     return member.leaving ? "leaving" : this.seems(member);
   }
 
-  /** The status with its reasons, for people. `member` is undefined if the name belongs to no member. */
+  /**
+   * Returns a member's status (such as up, suspect or down) with the reasons for it, for operators. The caller passes
+   * undefined for a node that is not a member, which is reported as down.
+   */
   health(member: Member | undefined): MemberHealth {
     const { self, clock, disks, diskStalledMs } = this.#options;
     const isSelf = member?.name === self;

@@ -36,8 +36,9 @@ export class RingStatus {
   }
 
   /**
-   * Reports this node's progress. Returns true if this node has just finished its work for new assignments, because
-   * other members may wait for that.
+   * Gossips this node's progress in rebalancing. Returns true if the assignments have changed since its last report,
+   * and it has no partition left to move or to receive. Other members may be waiting for that news, so the caller
+   * should spread it at once.
    */
   progressed(progress: Progress): boolean {
     const isNews = progress.changing === 0 && progress.syncing === 0 && progress.assignments !== this.#own.assignments;
@@ -47,8 +48,8 @@ export class RingStatus {
   }
 
   /**
-   * Gossips this node's ring version and its progress in rebalancing. Must be called at the start, and when the ring
-   * has changed.
+   * Gossips this node's ring version and its progress in rebalancing. Must be called when the node starts, and when the
+   * ring has changed.
    */
   report(): void {
     const { facts, version } = this.#options;
@@ -62,7 +63,10 @@ export class RingStatus {
     return this.#everyReachable((state) => state?.version === this.#options.version());
   }
 
-  /** Whether at least one other member has this node's ring. */
+  /**
+   * Whether at least one other member has reported the same version of the ring as this node has, and so knows the same
+   * membership events.
+   */
   someKnow(): boolean {
     const { self, members, version } = this.#options;
     return members().some(({ name, instance }) => name !== self && this.of(instance)?.version === version());

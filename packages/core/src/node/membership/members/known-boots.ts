@@ -9,8 +9,8 @@ import type { StartMark, StartAnswer } from "../../../wire/start-messages.js";
 
 export class KnownBoots {
   /**
-   * For each instance, the starts that it last reported: its latest start (last), preceded by the earlier ones that the
-   * cluster had not confirmed.
+   * For each instance, the starts that it last reported, oldest first: any earlier starts that the cluster had not
+   * confirmed, and then its latest one.
    */
   readonly #starts = new Map<number, readonly StartMark[]>();
   /**

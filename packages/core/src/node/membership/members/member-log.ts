@@ -53,8 +53,9 @@ export class MemberLog {
   }
 
   /**
-   * Known events that no member publishes any more. This happens if their author was started from an old copy of its
-   * data directory (I80).
+   * Returns the membership events, such as joins and removals, that this node knows but that are no longer among the
+   * gossiped `facts`. This happens if the member that published them was started from an old copy of its data directory
+   * (I80).
    */
   unpublished(facts: Iterable<{ readonly key: string }>): MembershipEvent[] {
     const published = new Set<string>();
@@ -69,8 +70,8 @@ export class MemberLog {
   refusalOf(name: string, instance: number): string | undefined {
     const member = this.#ring.members.find((each) => each.name === name);
     if (member?.instance === instance) return undefined;
-    // An unknown instance is not refused: it may have joined through another member a moment ago, and gossip will bring
-    // that event.
+    // Do not refuse a connection from an instance that no membership event names. It may have joined through another
+    // member a moment ago, and gossip will bring the event of its join.
     const events = [...this.#events.values()];
     if (!events.some((event) => "instance" in event && event.instance === instance)) return undefined;
     if (member === undefined) return refusals.removed(name);

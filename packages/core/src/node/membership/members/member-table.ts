@@ -47,10 +47,17 @@ export class MemberTable {
   readonly #read = new WeakSet<Uint8Array>();
   /** The highest timestamp of the membership events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
-  /** Events that this node is publishing instead of their author. */
+  /**
+   * The membership events, such as joins, that this node is publishing as its own facts right now. Their author has
+   * lost them, because it was started from an old copy of its data directory, and they would otherwise vanish from
+   * gossip.
+   */
   readonly #republishing = new Set<string>();
 
-  /** The owners of partitions whose join events this node may have lost with a damaged record. */
+  /**
+   * The names of nodes whose join events this node may have lost, because stored facts were damaged. They are the nodes
+   * that its assignments name as owners, but that it knows neither as members nor as removed.
+   */
   #lost: readonly string[] = [];
 
   constructor(options: MemberTableOptions) {
@@ -75,7 +82,10 @@ export class MemberTable {
    */
   readonly isCounted = (name: string): boolean => this.#members.has(name) || !this.#removed.has(name);
 
-  /** Whether members are missing from the ring, until gossip brings their joins again. */
+  /**
+   * Whether this node's ring may lack members, because their join events were lost through damage to its disk. That
+   * lasts until gossip brings those events again.
+   */
   get isIncomplete(): boolean {
     return this.#lost.length > 0;
   }
@@ -157,8 +167,8 @@ export class MemberTable {
   }
 
   /**
-   * The timestamp that the next event must exceed: the highest of all known events, and of those that are being
-   * written.
+   * The timestamp that the next membership event (such as a join or a removal) must exceed: the highest of all known
+   * events, and of those that this node is writing.
    */
   get newestStamp(): Stamp {
     return Math.max(this.#newestRecorded, this.ring.events.at(-1)?.stamp ?? NO_STAMP) as Stamp;

@@ -12,9 +12,10 @@ import type { Hello } from "../../../wire/messages.js";
 import type { Environment } from "../../environment.js";
 
 /**
- * The node serves requests again when the other cluster has not connected for this many gossip rounds, of at least
- * `ROUND_MIN_MS` each. Members try to reach one that is down about once in a round, and wait up to a second after being
- * refused.
+ * A node that has lost its disk may bootstrap a new, empty cluster by mistake. While the members of its former cluster
+ * keep connecting to it, it refuses all requests. It serves them again when none has connected for this many gossip
+ * rounds, of at least `ROUND_MIN_MS` each. Members try to reach one that is down about once in a round, and wait up to
+ * a second after being refused.
  */
 const SILENT_ROUNDS = 20;
 const ROUND_MIN_MS = 1_000;
@@ -53,10 +54,13 @@ export class Namesake {
   }
 
   /**
-   * Handles the handshake of a member of another cluster. Returns a special reason for refusing the connection, or
-   * undefined if the usual one applies. If this node has bootstrapped a cluster by mistake, the usual reason would do
-   * harm: a member that has just started with this node as a seed would conclude that its own data directory is wrong,
-   * and exit.
+   * Handles the handshake of a member of another cluster. Such a connection is always refused, normally as coming from
+   * a different cluster, in which case this returns undefined.
+   *
+   * But this node may belong to that cluster: if it lost its disk and was started without seeds, it has bootstrapped a
+   * new cluster by mistake. The normal refusal would then do harm. A member that has just started with this node as a
+   * seed would conclude that its own data directory is wrong, and exit. So if the caller expects this node's name here,
+   * and this node is its cluster's only member, this returns a text that explains the situation instead.
    */
   greeted({ name: from, sought }: Hello): string | undefined {
     const { environment, isOnlyMember, hasKeys } = this.#options;

@@ -49,7 +49,8 @@ export function oldClusterRefusal(
   placed: readonly PartitionAssignment[],
 ): string | undefined {
   const { old, current } = membersOf(primitives, origins);
-  // Only current owners of partitions count, because the facts of removed and replaced members stay in gossip.
+  // A member of an old release prevents the join only if it currently owns partitions. The facts of removed and
+  // replaced members stay in gossip, and must not prevent it.
   const owners = new Set(placed.flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
   const names = new Set(old.map(({ name }) => name).filter((name) => owners.has(name) && !current.has(name)));
   if (names.size === 0) return undefined;

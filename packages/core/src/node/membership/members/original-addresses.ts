@@ -15,14 +15,19 @@ export const addressesMetaName = "addresses";
 
 const addressRecord = fields({
   /**
-   * The addresses that the members had before this node changed its own address. A copy of a data directory may be
-   * started elsewhere, and only later be restored as a new cluster. These are then its only record of where the
-   * original cluster runs, which the restored node must not connect to.
+   * All members' addresses, as this node knew them when it last started at a new address.
+   *
+   * A new address can mean that the data directory was copied to another machine. If that copy is later restored as a
+   * new cluster, it must not connect to the cluster from which it was taken. By then its facts may have newer
+   * addresses, so the old ones are kept here.
    */
   former: list(string),
   /**
-   * The members of the original cluster, with their addresses. Empty unless the data directory was restored as a new
-   * cluster. An instance's starts from the number `restoredFrom` on belong to the restored cluster.
+   * The members of the cluster from which this one was restored, with their addresses. Empty unless the data directory
+   * was restored as a new cluster.
+   *
+   * A restored member keeps its instance id, but the restore raises its count of starts by a large step. So a start
+   * with a number from `restoredFrom` on is one of the restored member, and a lower one is of the original.
    */
   original: list(fields({ instance: u48, address: string, restoredFrom: uvarint })),
 });
@@ -35,8 +40,9 @@ export function encodeAddresses(primitives: Primitives, record: AddressRecord): 
 }
 
 /**
- * Decodes the stored addresses. Returns empty lists if the record is missing or damaged. This node may then dial the
- * original cluster, which refuses its connections.
+ * Decodes the stored addresses of the cluster from whose backup this one was restored. That original cluster may still
+ * be running, so this node avoids connecting to them. Returns empty lists if the record is missing or damaged. This
+ * node may then connect to the original cluster, which refuses its connections.
  */
 export function decodeAddresses(primitives: Primitives, outcome: ReadOutcome): AddressRecord {
   const bytes = outcome.kind === "found" ? unseal(primitives, addressesMetaName, outcome.value) : undefined;
@@ -65,9 +71,10 @@ export class OriginalAddresses {
 
   /**
    * Called with this node's address before it sends anything. If the address has changed since the last start, this
-   * data directory may be a copy. The members' addresses known so far are then stored (as `former`), so that a later
-   * restore of the directory as a new cluster knows where the original runs. A directory that was already restored
-   * keeps the addresses that the restore has stored.
+   * data directory may have been copied from a cluster that is still running. The members' addresses known so far are
+   * then stored (as `former`). If the directory is later restored as a new cluster, the node avoids those addresses, so
+   * that it does not disturb the cluster from which it was copied. A directory that was already restored keeps the
+   * addresses that the restore has stored.
    */
   noteStartAt(address: Address): void {
     const { primitives, storage, record, instance } = this.#options;
@@ -92,8 +99,9 @@ export class OriginalAddresses {
   }
 
   /**
-   * Whether `address` is this node's own, and belonged to a different member in the original cluster. Addresses are
-   * then being reused, as with containers, so the other seeds probably belong to the restored cluster too.
+   * For a cluster that was restored from a backup of another one, the *original*. Returns whether `address` is this
+   * node's own, but belonged to a different member in the original. Addresses are then being reused, as with
+   * containers, so this node's other seeds probably belong to the restored cluster too.
    */
   #isReused(address: Address): boolean {
     const { record, instance } = this.#options;
@@ -108,8 +116,8 @@ export class OriginalAddresses {
     const { record, instance: own } = this.#options;
     const memberTable = this.#options.memberTable();
     const before = new Map(record.original.map((member) => [member.instance, member]));
-    // If this node runs at its original address, the cluster was restored in place. The members' original addresses
-    // then belong to the restored cluster.
+    // This cluster was restored from a backup. If this node has the same address as before the restore, the cluster was
+    // restored in place. The other members' addresses from before the restore then belong to the restored cluster too.
     const isInPlace = this.#own === before.get(own)?.address;
     if (isInPlace && record.original.some((member) => member.address === address)) return false;
     return !memberTable.members().some(({ instance }) => {

@@ -8,8 +8,9 @@ import { fail } from "../../../base/failure.js";
 import { refusalWords } from "../../../wire/refusal.js";
 
 /**
- * The error that a node gives its clients after it has left the cluster. From then on, the remaining members ignore all
- * requests from that node, except those for a single eventually consistent key.
+ * The error that a node gives its clients after it has left the cluster, for requests that it can no longer serve
+ * because the remaining members ignore its messages. That affects all requests except those for a single eventually
+ * consistent key, which those members still serve.
  */
 export const HAS_LEFT = fail("stopping", "this node has left the cluster; ask another node");
 
@@ -27,17 +28,21 @@ export const refusals = {
   second: (name: string): string => `${SECOND} as ${name}, through another member; ${advice.nameTaken}`,
   removed: (name: string): string => `${REMOVED}${name} was removed from the cluster; ${advice.formerMember}`,
   /**
-   * The text for refusing a process that runs on a copy of a member's data directory. `proof` lets that process verify
-   * the claim: it is a value that only a process with the same directory's secret key can compute (start-proof.ts). It
-   * is empty if a node has found out by itself that it runs on a copy.
+   * The text for refusing a process because it runs on a copy of a member's data directory. It is sent by another
+   * process of that same member, which has the same secret key in its directory. `proof` is a signature made with that
+   * key (start-proof.ts), by which the refused process can verify that the two directories are copies. `proof` is empty
+   * if a node has found out by itself that it runs on a copy.
    */
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process is running, or was started later, as the same member ${name}; the data directory ` +
     `was copied or restored${proof && ` (${proof})`}`,
   /**
-   * The text for refusing a member of a second cluster that runs on copies of this cluster's data directories. A
-   * refused node recognizes some refusals by their first words, and exits. This text and `stillConnected` begin with no
-   * such words.
+   * The text for refusing a member of a second cluster that runs on copies of this cluster's data directories.
+   *
+   * A refused node recognizes some refusals by their first words, and exits. This text begins with no such words,
+   * because the refused node may belong to the original cluster, which must keep running. The same goes for
+   * `stillConnected`, the text for a member that has another process connected already: that process may be about to
+   * end.
    */
   otherCopy: (name: string, address: string): string =>
     `${name} at ${address} belongs to another copy of this cluster: the data directories were copied, and both copies ` +

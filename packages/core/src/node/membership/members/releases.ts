@@ -29,8 +29,8 @@ interface Upgraded {
    */
   readonly atMs: number;
   /**
-   * Whether the member that published this fact had just been upgraded from release 0.2 or earlier, without running 0.3
-   * in between.
+   * The first member that knows that none runs release 0.2 any more publishes that as a fact. This says whether that
+   * member had just been upgraded from release 0.2 or earlier, without running 0.3 in between.
    */
   readonly isDirect: boolean;
 }
@@ -39,8 +39,9 @@ export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
   #sharedFromMs: number | undefined;
   /**
-   * A cache for `timeOfRelease02`, the period in which this cluster ran release 0.2, which every read needs. It is
-   * stored with the two inputs from which it was computed, and is valid as long as they are unchanged.
+   * A cache for `timeOfRelease02`, the period in which this cluster ran release 0.2. Every read needs that period,
+   * because versions that 0.2 has written are merged differently. It is stored with the two inputs from which it was
+   * computed, and is valid as long as they are unchanged.
    */
   #last: { readonly upgrades: readonly Upgraded[]; readonly ring: Ring; readonly time: TimeOfRelease02 } | undefined;
 
@@ -62,8 +63,8 @@ export class Releases {
    */
   start(): void {
     const { facts, clock, isDirect } = this;
-    // Errors are ignored: if this node's disk refuses one of these facts, another member publishes it, or this node
-    // does at its next start.
+    // Publish the facts about completed upgrades, and ignore errors. If this node's disk refuses such a fact, another
+    // member publishes it, or this node does at its next start.
     if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
     // From the upgrade of a cluster of release 0.3 on, concurrent edits of a value expire together, and no longer each
     // at its own time. The time of that upgrade is normally recorded when a data directory is migrated. A new node that
@@ -78,9 +79,12 @@ export class Releases {
   }
 
   /**
-   * The time from which concurrent edits of a value expire together: when the cluster's upgrade from release 0.3 or
-   * earlier began. Edits that had expired before then stay expired (I1168). It is 0 if the cluster has run release 0.4,
-   * or was bootstrapped by a later one.
+   * Up to release 0.3, each concurrent edit of a value expired at its own time. Since 0.4, they all expire at the
+   * latest of their times. This is the time from which the newer rule applies: when the cluster's upgrade from 0.3 or
+   * earlier began. Edits that had expired before then stay expired (I1168).
+   *
+   * It is 0 if the cluster was bootstrapped by a later release, or has run 0.4, which already applied the newer rule to
+   * all edits.
    */
   get sharedExpiryFromMs(): number {
     if (this.#sharedFromMs !== undefined) return this.#sharedFromMs;
@@ -110,9 +114,11 @@ export class Releases {
     if (until === 0) return undefined;
     const { ring } = this.memberTable;
     if (this.#last?.upgrades !== upgrades || this.#last.ring !== ring) {
-      // `until` is the recorded end of release 0.2. A cluster of a single node may have run 0.3 for a while before it
-      // recorded that. So a version is certain to be from 0.2 only if the cluster had several members from the
-      // version's timestamp until `until`, or if it skipped 0.3 (`isDirect`).
+      // Merges treat counters in the versions of keys that release 0.2 has written differently, and recognize those
+      // versions by their timestamps. `until` is the recorded end of 0.2. A cluster of a single node may have run 0.3
+      // for a while before it recorded that, which does not happen with several members. So a key's version is certain
+      // to be from 0.2 only if the cluster had several members from that version's timestamp until `until`, or if it
+      // skipped 0.3 (`isDirect`).
       const certainFrom = isDirect ? 0 : severalMembersSince(ring, until);
       this.#last = { upgrades, ring, time: { certainFrom, until } };
     }
@@ -120,16 +126,20 @@ export class Releases {
   }
 
   /**
-   * Adds {@link timeOfRelease02} to `merging`, the JSON with merge settings in the response to a read (`Got.merging`),
-   * for clients that merge siblings themselves.
+   * Adds the period in which this cluster ran release 0.2 to `merging`, the JSON with merge settings in the response to
+   * a read (`Got.merging`). Versions that 0.2 has written are merged differently, so a client that merges siblings
+   * itself needs the period to recognize them.
    */
   addedTo(merging: string | undefined): string | undefined {
     const time = this.timeOfRelease02;
     const fromMs = this.sharedExpiryFromMs;
-    // From the time `fromMs` on, concurrent edits of a value all live as long as the longest-lived of them. Edits that
-    // had expired before then stay expired, and reads normally leave them out. But a node that serves a backup sets its
-    // clock to the time of the backup, which may be before `fromMs`, and still returns such edits. The client then
-    // needs `fromMs`, so that it does not extend their lives.
+    // `fromMs` is when this cluster was upgraded to the rule that concurrent edits of a value all live as long as the
+    // longest-lived of them. Edits that had expired before then stay expired. Reads normally leave those out, so a
+    // client can apply the rule to all edits that it gets.
+    //
+    // But a node that is started on a backup, to read its data, sets its clock to the time of that backup. If that is
+    // before `fromMs`, it still returns such edits. The client must then be told `fromMs`, or its merge would give them
+    // the later expiry time of a concurrent edit.
     const known =
       fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;
     if (time === undefined) return known;
@@ -181,8 +191,8 @@ function severalMembersSince({ events }: Ring, endMs: number): number {
 
 /**
  * Returns the fact that the migration of a data directory stores: the time from which concurrent edits of a value
- * expire together. That is the time of the migration, or 0 for a directory of release 0.4, which already applied the
- * rule to all edits.
+ * expire together, rather than each at its own time. That is the time of the migration. It is 0 for a directory of
+ * release 0.4, in which all such edits already expired together.
  */
 export function sharedExpiryMeta(primitives: Primitives, fromMs: number): MetaWrite {
   return FactStore.ownMeta(primitives, sharedExpiryKey, encodeTime(fromMs));

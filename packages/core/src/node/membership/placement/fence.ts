@@ -79,8 +79,9 @@ export class Fence {
   }
 
   /**
-   * Calls {@link reconcile} for the first of `replies` that is a refusal because of the epoch. `done` receives false if
-   * that fails, or if there is no such reply.
+   * Finds the first of `replies` in which a member has refused a request because it has a different epoch of the
+   * partition's assignment. Then it brings whichever side is behind, this node or that member, up to the newer
+   * assignment ({@link reconcile}). `done` receives false if that update fails, or if there is no such reply.
    */
   reconcileFirst(partition: number, replies: Gathered, done: (isLevel: boolean) => void): void {
     for (const [member, reply] of replies)

@@ -124,7 +124,7 @@ export class Placements {
     return isAtRest ? ring.fallbacks(partition) : fallbacksOf(partition, all, ring.members);
   }
 
-  /** Computes the address of a key from its id (`bucket/key`). */
+  /** Computes a key's hash and partition from its id (`bucket/key`). */
   keyOf(id: Uint8Array): KeyId {
     const { primitives, identity } = this.#options.environment;
     return keyIdOfBytes(primitives, identity.partitions, id);
