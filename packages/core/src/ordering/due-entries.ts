@@ -10,13 +10,16 @@ import { spanUnder } from "./span.js";
 
 /**
  * The sorted index has entries that say when values expire and when records may be garbage collected. Each bucket's
- * entries are divided into these *lanes*, each sorted by time. In the lane `dead`, an entry's time is when the record
- * may be garbage collected. In all others it is when a value expires, and the lane determines how much later the
- * garbage collector reads the record (`reapDelayMs`). So one entry serves both for counting expired values and for
- * collecting them.
+ * entries are divided into these *lanes*, each sorted by time. An entry for a value's expiry also tells the garbage
+ * collector when to read the record: its lane determines how much later (`reapDelayMs`).
  *
- * A record that must stay after a large value in it has expired gets a further entry, in the lane `value` or `edit`.
- * That entry makes the garbage collector remove just the value.
+ * - `dead`: the time is not an expiry, but when the record may be garbage collected.
+ * - `register`: a register's value expires, and must then be deleted by consensus.
+ * - `soon`: the record's last value expires, and the record may go once all members' clocks have passed that time.
+ * - `late`: the record's last value expires, but the record stays until its writes can no longer be retried.
+ * - `kept`: a value expires, but that does not decide when the record may go.
+ * - `value`: a large value expires in a record that must stay, so the garbage collector removes just the value.
+ * - `edit`: like `value`, for an edit of a JSON value, which a concurrent edit may still give a later expiry.
  */
 export const lanes = { dead: 0, register: 1, soon: 2, late: 3, kept: 4, value: 5, edit: 6 } as const;
 const SKEW_MS = limits.clockSkewMaxMs;
@@ -31,9 +34,10 @@ export function reapDelayMs(lane: number): number {
 }
 
 /**
- * Bit flags for the statistics in which a record is counted. Expiries change these without any write, so the sorted
- * index stores both the initial flags (in the record's entry in the part `open`) and the flags that change at each
- * later time (in its entries in the part `due`).
+ * Bit flags that say in which statistics a record is counted. A record's flags change when one of its values expires,
+ * without any write. So the sorted index stores the initial flags in the record's entry in the space `open`, which
+ * lists keys with several versions. The record's entries in the space `due`, which lists expiry times, have the flags
+ * that change at each of those times.
  *
  * - `dead`: reads show no value.
  * - `conflict`: reads show several values.
@@ -61,8 +65,9 @@ export interface Due {
 }
 
 /**
- * The offsets of the fields in an index entry for an expiry or a garbage collection, counted from its first field, the
- * byte for `Due.lane`. `GAP` is the total size of all fields.
+ * An index entry for an expiry or a garbage collection is a key's id with some fields inserted after the bucket's name.
+ * These four constants are the offsets of those fields, counted from the first one, the byte for `Due.lane`. The fifth,
+ * `GAP`, is the size of the gap that all fields together take in the id.
  */
 const TIME = 1;
 const PARTITION = 7;
@@ -100,9 +105,10 @@ export function idInDue(entry: Uint8Array): Uint8Array {
 }
 
 /**
- * A bound for reading the expiry entries of the sorted index, which are grouped by bucket and lane (see {@link lanes}),
- * and then sorted by time. The bound lies in the same group as `entry`, just before all entries whose time is `atMs` or
- * later. With Infinity, it is the end of that group.
+ * A bound for reading the expiry entries of the sorted index. They are grouped by bucket and by *lane*, which says what
+ * garbage collection must do about the entry (see {@link lanes}), and are then sorted by time. The bound lies in the
+ * same group as `entry`, just before all entries whose time is `atMs` or later. With Infinity, it is the end of that
+ * group.
  */
 export function cutInLane(entry: Uint8Array, atMs: number): Uint8Array {
   const at = slashOf(entry) + 2;

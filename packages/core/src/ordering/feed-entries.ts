@@ -8,8 +8,9 @@ import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
 import type { Span } from "./span.js";
 
 /**
- * The offsets of a feed entry's fields, counted from its sequence number, which takes 12 bytes. `GAP` is their total
- * size.
+ * A change feed's entry in the sorted index is a key's id with three fields inserted after the bucket's name: the
+ * sequence number (12 bytes), the record's digest (8) and its size (4). `DIGEST` and `BYTES` are the offsets of the
+ * last two, and `GAP` is the size of the gap that all three take in the id.
  */
 const DIGEST = 12;
 const BYTES = 20;

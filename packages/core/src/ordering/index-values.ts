@@ -10,8 +10,8 @@ import { utf8Length } from "../base/names.js";
 export type IndexValue = null | boolean | number | string;
 
 /**
- * Selects documents in a query of a secondary index. A document is listed if it meets all of these conditions. The type
- * parameter `Big` lets the client accept bigints too.
+ * Selects documents in a query of a secondary index. Each field is an optional condition on the indexed values, and a
+ * document is listed if it meets all that are given. The type parameter `Big` lets the client accept bigints too.
  */
 export interface IndexFilter<Big extends bigint = never> {
   /** The values that the index's first paths must have, in the order of the paths. */
@@ -79,10 +79,11 @@ function shortened(text: string): string {
 }
 
 /**
- * Converts the `prefix`, `start` and `end` of an index query into bounds on one encoded part of the index key: the
- * first part that the filter's `equal` does not fix. Each encoded part begins with a character that names its value's
- * type. If the filter has no `prefix`, that character of `start` or `end` is used as the prefix, so that only values of
- * the same type match.
+ * Converts the conditions `prefix`, `start` and `end` of an index query into bounds on an encoded value in the index
+ * key. They apply to the first indexed path for which the query's `equal` gives no value.
+ *
+ * An encoded value begins with a character for its type, such as `2` for a number. A bound must match only values of
+ * its own type. So a query without a `prefix` gets that character as its prefix: `start: 5` then finds no strings.
  */
 export function boundsOfFilter({
   prefix,

@@ -6,17 +6,23 @@
 
 /** The overhead of one entry: two bytes for its length, and two for its offset. */
 const ENTRY_BYTES = 4;
-/** The most bytes that a leaf holds apart from its entries' shared prefix. Offsets therefore fit into 16 bits. */
+/**
+ * A leaf, one block of a `SortedSet`, packs its entries into a byte array. This is the array's maximum size, not
+ * counting the prefix that all entries share. So the entries' offsets within the array fit into 16 bits.
+ */
 const LEAF_BYTES = 4096;
-/** The approximate memory that the JavaScript engine needs for a leaf's objects, apart from the bytes of its array. */
+/**
+ * The approximate memory that the JavaScript engine needs for the objects of a leaf (one block of a `SortedSet`), apart
+ * from the bytes into which its entries are packed.
+ */
 const OBJECT_BYTES = 200;
 
 export class Leaf {
   readonly #bytes: Uint8Array;
   readonly #shared: number;
   /**
-   * The offset in the leaf's byte array at which the next entry is appended. Removed entries leave gaps before this
-   * offset.
+   * The offset at which the next entry is appended in the byte array of this leaf (one block of a `SortedSet`). Removed
+   * entries leave gaps before this offset.
    */
   #end: number;
   count = 0;
@@ -42,7 +48,10 @@ export class Leaf {
     return OBJECT_BYTES + this.#bytes.length;
   }
 
-  /** Whether removals have left more than half of the leaf unused, so that it is worth copying into a smaller one. */
+  /**
+   * Whether removals have left more than half of this leaf (one block of a `SortedSet`) unused, so that it is worth
+   * copying into a smaller one.
+   */
   get isSparse(): boolean {
     return this.#sizeOf(0, this.count, this.#shared) * 2 < this.#bytes.length - this.#shared;
   }
@@ -81,8 +90,9 @@ export class Leaf {
   }
 
   /**
-   * Inserts an entry at `index` of the sorted order. Returns false if there is no room, or if the entry does not begin
-   * with the leaf's shared prefix.
+   * Inserts an entry at `index` among the sorted entries of this leaf (one block of a `SortedSet`). A leaf stores the
+   * bytes with which all its entries begin only once. Returns false if the new entry does not begin with those bytes,
+   * or if there is no room.
    */
   insert(index: number, entry: Uint8Array): boolean {
     const slots = this.#slotOf(this.count - 1);

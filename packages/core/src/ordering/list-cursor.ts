@@ -63,7 +63,8 @@ export function isBound(cursor: string): boolean {
 
 export function boundCursor(list: ListName, bare: string): string {
   const text = JSON.stringify(list) + bare;
-  // FNV-1a, because the command line and the console have no other hash function at hand.
+  // The checksum over the listing's arguments and the cursor is FNV-1a, written out here. The command line and the
+  // console run this code too, and have no other hash function at hand.
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
   return MARK + (hash >>> 0).toString(36).padStart(CHECKSUM_LENGTH, "0") + bare;

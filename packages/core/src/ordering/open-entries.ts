@@ -134,9 +134,10 @@ export function isConflict({ live, deleted }: Conflict, deletes: boolean): boole
 }
 
 /**
- * Writes the beginning of an entry of the sorted index into the shared `writer`: the byte for the part `open`, the
- * entry's kind, and the key's id. The bytes 0 and 1 in the id are escaped, so that a 0 can end it. Entries then sort
- * like their ids, even though more data follows.
+ * Writes the beginning of an entry in the sorted index's space `open`, which lists keys with a conflict or an
+ * unfinished transaction, into the shared `writer`. That is the byte for the space, a byte for why the key is listed
+ * (`kind`, one of `openKinds`), and the key's id. The bytes 0 and 1 in the id are escaped, so that a 0 can end it.
+ * Entries then sort like their ids, even though more data follows.
  */
 function writeHead(kind: number, id: Uint8Array): void {
   writer.reset();

@@ -38,7 +38,10 @@ export function idInBucketEntry(entry: Uint8Array, gap = 0): Uint8Array {
   return id;
 }
 
-/** If one of two lists of entries is no longer than this, comparing each pair is faster than building a set. */
+/**
+ * `without` finds the index entries that are in one list but not in another. If either list is no longer than this,
+ * comparing each pair is faster than building a set.
+ */
 const FEW = 32;
 
 /**

@@ -11,7 +11,11 @@ export interface Clock {
    * cluster agrees on instead (node/membership/clock/cluster-clock.ts).
    */
   wallMs(): number;
-  /** Whether the wall clock was stopped on purpose. A node then uses it without comparing it with other members' clocks. */
+  /**
+   * Whether the wall clock always shows the same time. That is so for a node that is started only to read a backup, so
+   * that no value expires meanwhile. The node then uses this time as it is, and does not check it against other
+   * members' clocks.
+   */
   readonly isStopped?: boolean;
   /**
    * Whether a test may move the wall clock forward. A node then treats a jump ahead as time that has really passed, and

@@ -40,7 +40,7 @@ export interface LinkTarget {
   readonly to: string;
   readonly token: string;
   readonly ca: string | undefined;
-  /** Allows an address on another machine without TLS. */
+  /** Allows an unencrypted connection to a site on another machine. Otherwise such a connection must use TLS. */
   readonly insecure?: boolean | undefined;
 }
 

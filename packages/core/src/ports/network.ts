@@ -20,8 +20,9 @@ export type SendResult = "taken" | "full" | "too-large" | "closed";
 export interface Link extends Remote {
   readonly hello: Hello;
   /**
-   * A version of the wire protocol that both sides speak: 1 or 2. Both may speak a later one, but the handshake does
-   * not reveal that.
+   * A lower bound for the newest version of the wire protocol that both ends of this connection speak. It is 1 if the
+   * other side's frames carry that version, and otherwise 2. It says nothing about later versions, because a frame
+   * normally carries the oldest version that can read it, and not the newest that its sender speaks.
    */
   readonly protocol: number;
   /** What the other side's TLS certificate says. Undefined without TLS, or without a certificate. */
@@ -85,8 +86,10 @@ export interface NetworkHandler {
 /**
  * The network port. It sends messages (frames) to each address in order and at most once. If a frame is lost, so are
  * all later ones on that connection. Frames sent in one turn of the event loop leave together. Each address has a
- * bounded queue, and frames that do not fit are refused. Gossip is an exception: it may overtake other frames, and then
- * arrives twice.
+ * bounded queue, and frames that do not fit are refused.
+ *
+ * Gossip is an exception. If a connection is congested, gossip is also sent over a second one. So it may overtake other
+ * frames, and arrive twice.
  */
 export interface Network {
   /**

@@ -116,7 +116,7 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     this.#lose(session);
   }
 
-  /** Makes this the connection for frames to its address. */
+  /** Registers the outbound connection `session`, so that all further frames to the address at its other end use it. */
   protected keepOutbound(session: Session<P>): void {
     this.sessions.add(session);
     this.#outbound.set(session.address, session);

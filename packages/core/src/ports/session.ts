@@ -41,7 +41,7 @@ export interface Pipe {
   destroy(reason: string): void;
 }
 
-/** Handles what a pipe receives. */
+/** Handles the frames that arrive on one connection, and its end. A `Pipe`, such as a TCP socket, delivers them. */
 export interface PipeHandler {
   /** Blobs in the frame are slices of the received bytes (see FrameParser). Throwing a MalformedError ends the connection. */
   frame(frame: Frame): void;
@@ -52,7 +52,7 @@ export interface PipeHandler {
   closed(reason: string, malformed: boolean): void;
 }
 
-/** What a session needs of its network. */
+/** What one connection between two nodes (a `Session`) needs from the network port that it belongs to. */
 export interface SessionOwner<P extends Pipe> extends Host {
   /**
    * Called when this side of a connection has accepted the other side's greeting, and its proof of identity if one was
@@ -182,9 +182,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   reply(requestId: number, message: Message): void {
     const result = this.#send(requestId, message);
     if (result !== "full" && result !== "too-large") return;
-    // The reply could not be sent, and would normally be replaced by an error response. But the side that opened the
-    // connection only ever replies to gossip. The other side does not accept an error response from it, and would close
-    // the connection.
+    // The reply could not be sent, and would normally be replaced by an error response. But a node accepts error
+    // responses only on connections that it has opened. So if this side has opened the connection, an error response
+    // would make the other side close it. Send nothing then: this side's only replies are gossip, which is repeated
+    // anyway.
     if (this.side === "opener") return;
     // The reply is too large, or the send queue is full, so send a short error response instead. Otherwise the other
     // side would wait until its deadline and consider this node unreachable.

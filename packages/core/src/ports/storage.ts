@@ -134,8 +134,10 @@ export interface Losses {
 export const NO_LOSSES: Losses = { records: false, facts: false };
 
 /**
- * Restricts a scan to records with certain tags. It is only an optimization: an engine with an index can skip other
- * records without reading them, but may also visit them.
+ * Restricts a scan to records with certain tags. A *tag* is a small number that the writer stores with a record
+ * (`IndexMarks.tag`), such as one that stands for the record's bucket. The filter is only an optimization. An engine
+ * that keeps the tags in its index of all records by hash can skip the other records without reading them, but any
+ * engine may also visit them.
  */
 export interface ScanFilter {
   readonly tag: (tag: number) => boolean;
@@ -150,7 +152,10 @@ export interface Scanned {
    * partition may be among the others.
    */
   readonly hashes?: readonly bigint[];
-  /** The index tag (`IndexMarks.tag`) of each damaged record in `hashes`, if the engine knows the tags. */
+  /**
+   * For each damaged record in `hashes`, the small number that its writer stored with it (`IndexMarks.tag`), such as
+   * one that stands for the record's bucket. Undefined if the engine does not know these numbers.
+   */
   readonly tags?: readonly number[];
 }
 

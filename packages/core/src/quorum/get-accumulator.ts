@@ -33,9 +33,9 @@ export type GetProgress = "waiting" | "answer" | "impossible";
 export interface RepairTarget {
   readonly member: string;
   /**
-   * Whether all owners other than this member sent their state, or proved that they have none. If so, the merged state
-   * contains every write that this member may have lost. After the repair, the member can then stop treating its record
-   * as possibly incomplete.
+   * Whether all owners other than the member to be repaired have sent their state, or proved that they have none. If
+   * so, the merged state contains every write that the member to be repaired may have lost. After the repair, that
+   * member can then stop treating its record as possibly incomplete.
    */
   readonly isComplete: boolean;
 }

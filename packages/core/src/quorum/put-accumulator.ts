@@ -117,7 +117,9 @@ export class PutAccumulator {
   }
 
   get progress(): PutProgress {
-    // There is no set of owners if all owners that serve reads were removed. No member can then store the key.
+    // A write needs W replies from each of `#sets`: the partition's owners, or both its old and its new ones while it
+    // moves. There is no set if all owners that serve reads were removed from the cluster. This node's assignment may
+    // then be long outdated, with no owner left to say so, and must not be used for writes.
     let progress: PutProgress = this.#sets.length === 0 ? "impossible" : "done";
     for (const set of this.#sets) {
       const durable = this.#storedIn(set);

@@ -26,8 +26,9 @@ export interface ArchiveOptions {
 }
 
 /**
- * Archived pages with the same partition and range of fingerprints, and a similar size. They are compacted together
- * once there are enough of them.
+ * Pages of the journal that are *archived*, which means that the journal's index in memory no longer has room for their
+ * receipts. The pages of a group have the same partition and range of fingerprints, and a similar size. They are
+ * compacted together once there are enough of them.
  */
 interface Group {
   readonly pages: Page[];
@@ -102,8 +103,9 @@ export class Archive {
   }
 
   /**
-   * Adds a page to the archive, and schedules it for compaction with similar pages. `sinceMs` is the time of its oldest
-   * receipts.
+   * Adds a page of receipts to the archive, the part of the journal that has no index in memory. It also schedules the
+   * page for compaction with others that have the same partition and range of fingerprints, and about the same size and
+   * age. `sinceMs` is the time of the page's oldest receipts.
    */
   add(page: Page, sinceMs = page.madeByMs): void {
     this.keep(page);
@@ -120,7 +122,10 @@ export class Archive {
     this.#mergeDue();
   }
 
-  /** Removes the pages from the archive's bookkeeping. This does not delete them from the disk. */
+  /**
+   * Removes pages of receipts from the list of archived pages, those that the journal's index in memory does not cover.
+   * Lookups then no longer read them. This does not delete them from the disk.
+   */
   remove(pages: readonly Page[]): void {
     for (const page of pages) {
       if (this.#byPartition.get(page.partition)?.delete(page) !== true) continue;
@@ -129,7 +134,10 @@ export class Archive {
     }
   }
 
-  /** Discards the groups of pages that were waiting for compaction, if one of their pages has been removed since. */
+  /**
+   * Pages of the journal wait in groups until there are enough to compact them together. This forgets each group of
+   * which a page has been removed while it waited. The group's other pages are kept as they are.
+   */
   tidy(): void {
     for (const [name, group] of this.#groups) if (!this.#isWhole(group)) this.#groups.delete(name);
   }
@@ -139,8 +147,9 @@ export class Archive {
   }
 
   /**
-   * Starts the compactions that are due. One that cannot be written because the disk is full is not retried: its pages
-   * stay valid, and only take longer to search.
+   * Starts the compactions that are due, each of which rewrites a group of the journal's older pages into new ones. A
+   * compaction that cannot be written because the disk is full is not retried: the old pages stay valid, and only take
+   * longer to search.
    */
   #mergeDue(): void {
     while (this.#merging < MERGES_AT_ONCE && this.#due.length > 0) {

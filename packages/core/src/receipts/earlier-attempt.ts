@@ -85,10 +85,10 @@ export function earlierAttempt<Receipt>(
     (each) => !evidence.isSame(each) && (evidence.isRecent(each) || (isFirstOfCall && evidence.isCovered(each))),
   );
   if (others.length > 0) {
-    // The idempotency key was used for another request. Tests often make a DynamoDB SDK use the same ID for all its
-    // calls. That is certainly the case here if this request and all these receipts are marked as first attempts, since
-    // a call has only one. A receipt from a retry proves nothing: it may belong to this very call, whose first attempt
-    // was delayed.
+    // The idempotency key was used for another request, whose receipts are in `others`. A common cause gets an error of
+    // its own: applications' tests often make a DynamoDB SDK use the same ID for all its calls. That cause is certain
+    // if this request and every receipt in `others` are marked as first attempts, since one call has only one. A
+    // receipt from a retry proves nothing: it may belong to this very call, whose first attempt was delayed.
     const isOtherCall = isFirstOfCall && others.every((each) => isFirstAttempt(evidence.checkOf(each)));
     return { kind: "mismatch", refusal: isOtherCall ? OTHER_CALL : MISMATCH };
   }

@@ -70,8 +70,11 @@ export function readExcerpt(
 
 /**
  * Adds a batch of another node's receipts to this node's journal. It skips those that the journal's index in memory
- * already has. Once the added receipts are durable, `done` gets those of them that belong to eventually consistent
- * keys. It gets undefined if a write to the disk has failed.
+ * already has.
+ *
+ * Once the added receipts are durable, `done` gets those of them that belong to eventually consistent keys. Only such a
+ * key can hold a duplicate version from a retried write, which a new receipt may reveal, and which the caller then
+ * removes. `done` gets undefined if a write to the disk has failed.
  */
 export function addExcerpt(
   journal: Journal,

@@ -5,8 +5,8 @@
  */
 
 /**
- * The index's memory for each entry: 4 bytes for its fingerprint, 4 for its link in a hash chain, and a quarter of the
- * 8 bytes for that chain's head.
+ * The memory that the journal's index of receipts needs for each receipt: 4 bytes for its fingerprint, 4 for its link
+ * in a hash chain, and a quarter of the 8 bytes for that chain's head.
  */
 export const BYTES_PER_FINGERPRINT = 10;
 const CHAIN_LENGTH = 4;

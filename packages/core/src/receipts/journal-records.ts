@@ -124,8 +124,9 @@ export class JournalRecords {
       this.#next = Math.max(this.#next, (record?.number ?? 0) + 1);
       return true;
     };
-    // Do not delete a damaged `horizon` record. The caller overwrites those records after any damage, to note that
-    // receipts were lost, and a later delete would remove the new one.
+    // A `horizon` record stores the time up to which receipts may have been lost, and has a fixed number. Do not list
+    // one for deletion, even if it is damaged. After any damage, the caller first overwrites these records, and only
+    // then applies the deletes that are returned here, which would remove the new record.
     const isSpare = (hash: bigint): boolean => receiptKinds.every((_, number) => hashOf(number) !== hash);
     this.storage.scan(this.partition, 0n, HASH_MAX, take, ({ damaged, hashes = [] }) =>
       done(

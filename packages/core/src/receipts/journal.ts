@@ -94,8 +94,9 @@ export class Journal {
         indexBytes: memory * share.index,
         cacheBytes: memory * share.cache,
       };
-      // Each partition collects receipts until they fill a page. With many partitions, pages must be smaller, so that
-      // all these unfinished pages together take only a small part of the budget.
+      // Each partition collects receipts until they fill a page, and keeps them both in memory and on disk meanwhile.
+      // With many partitions, pages must be smaller, so that all these unfinished pages together take only a small part
+      // of the journal's memory and of its disk space.
       const pageBytes = Math.min(PAGE_BYTES, Math.min(disk / 24, budget.cacheBytes) / partitions);
       return new Volume({ kind, records, clock, budget, pageBytes, onChange: () => this.#fit() });
     };
@@ -134,8 +135,8 @@ export class Journal {
     const { clock } = this;
     let keptMs: number = limits.operationMemoryMs;
     for (const { horizon } of this.volumes) {
-      // The horizon is the time up to which receipts may be lost. After a restart, only the wall clock tells how long
-      // ago that was.
+      // A volume has all receipts that are newer than its horizon, so the horizon's age is how far back the volume is
+      // complete. That age is taken from both clocks, because after a restart only the wall clock knows it.
       if (horizon)
         keptMs = Math.min(keptMs, Math.max(clock.monotonicMs() - horizon.madeByMs, clock.wallMs() - horizon.atMs));
     }
@@ -212,9 +213,12 @@ export class Journal {
   }
 
   /**
-   * Notes that receipts were dropped instead of being written, because the disk is full. This advances the volume's
-   * horizon, the time up to which receipts may be lost. It does so at most once a second, which is exact enough because
-   * the keys of those receipts are being deleted.
+   * Notes that receipts were dropped instead of being written, because the disk is full. That happens while the records
+   * of a deleted DynamoDB table are removed, whose receipts would otherwise move to the journal.
+   *
+   * This advances the volume's horizon, the time up to which receipts may be lost. It is called for each removed
+   * record, but advances the horizon, which needs a write, at most once a second. That is exact enough, because the
+   * dropped receipts date from before the table's deletion.
    */
   loseForSpace(volume: Volume): void {
     const { clock } = this;

@@ -106,8 +106,9 @@ export class OpenPage {
   }
 
   /**
-   * Removes and returns all durable receipts, so that they can be written as one page. `slots` has the numbers of the
-   * small records that hold them until then.
+   * Removes and returns the receipts that this partition has collected for its next page of the journal, so that the
+   * page can be written. Until then, each batch of them is on disk as a small journal record of its own, a *slot*.
+   * `slots` has the record numbers of those slots, which can be reused once the page is durable.
    */
   take(): { readonly chunk: Chunk; readonly slots: readonly number[] } {
     const taken = { chunk: this.#asChunk(this.#entries.take()), slots: this.#slots };

@@ -45,8 +45,8 @@ export class Page implements MadeBy {
 export interface PageBudget {
   /**
    * Pages of receipts that are too old for any retry are still kept, to recognize a duplicate write that a replica
-   * brings after a long outage. They are deleted once all pages in the index together take more than this many bytes on
-   * disk.
+   * brings after a long outage. They are deleted once the journal's pages take more than this many bytes on disk. Only
+   * pages whose receipts are indexed in memory count here, and not the archived ones, for which that index has no room.
    */
   readonly lastingBytes: number;
   readonly indexBytes: number;
@@ -59,7 +59,8 @@ export interface PageBudget {
  */
 export const PAGE_OVERHEAD_BYTES = 160;
 /**
- * When the journal exceeds a budget, it shrinks to this fraction of it. So it archives or deletes several pages at
+ * The journal has a memory budget for its index of receipts, and a budget on disk. When it exceeds one, it shrinks to
+ * this fraction of it, by taking the oldest pages out of the index or by deleting them. So it handles several pages at
  * once, and not one after each write.
  */
 export const SHARE_KEPT = 63 / 64;
@@ -122,8 +123,9 @@ export class Pages {
   }
 
   /**
-   * Removes the oldest pages from the index as long as `goes` returns true, and returns them. When `goes` is called,
-   * `diskBytes` and the index's size already exclude the `taken` pages before it.
+   * Removes the oldest pages of receipts from the journal's index in memory, for as long as `goes` returns true, and
+   * returns them. `goes` gets the next page, and in `taken` the number of pages removed so far. `diskBytes` and the
+   * index's size already exclude those pages.
    */
   takeWhile(goes: (page: Page, taken: number) => boolean): readonly Page[] {
     let taken = 0;

@@ -28,8 +28,8 @@ export interface VolumeOptions {
 type Key = Pick<KeyId, "partition" | "hash">;
 
 /**
- * Pass this as `sinceMs` to search only the receipts that are indexed in memory. That skips the archive of older pages,
- * and so seldom reads from the disk.
+ * Pass this as `sinceMs` of {@link Volume.find} to search only the receipts that are indexed in memory. That skips the
+ * older pages for which the index has no room, and so seldom reads from the disk.
  */
 export const ONLY_INDEXED = Infinity;
 
@@ -44,7 +44,10 @@ export class Volume {
   readonly #options: VolumeOptions;
   readonly #open = new Map<number, OpenPage>();
   readonly #freeSlots: number[] = [];
-  /** The numbers of the records that are no longer needed, and are waiting to be deleted from the disk. */
+  /**
+   * The journal identifies each of its records on disk, such as a page of receipts, by a number. These are the numbers
+   * of the records that are no longer needed, and are waiting to be deleted.
+   */
   #surplus: number[] = [];
   #horizon: MadeBy | undefined;
   #isHorizonStored = true;
@@ -89,8 +92,8 @@ export class Volume {
   load({ number, form, partition, atMs, entries }: JournalRecord): void {
     const { clock, budget } = this.#options;
     // Work out the receipts' age from the wall clock. That clock may be wrong at startup, and could make recent
-    // receipts look expired. So it is trusted only if this kind of receipt is kept for a while even when expired
-    // (`lastingBytes`). Receipts of the other kinds count as made just now.
+    // receipts look expired. For receipts of eventually consistent keys that does little harm, because they are kept
+    // even when expired, up to `lastingBytes`. Receipts of registers would be deleted, so they count as made just now.
     const madeByMs = clock.monotonicMs() - (budget.lastingBytes > 0 ? Math.max(0, clock.wallMs() - atMs) : 0);
     const fingerprints = fingerprintsIn(this.kind, entries);
     if (form !== "horizon") this.#openPage(partition).changes++;
@@ -149,9 +152,10 @@ export class Volume {
   }
 
   /**
-   * Finds the receipts for this key and this write's `id`, reading from the disk if necessary. Archived receipts from
-   * before `sinceMs` may be left out. Check {@link horizon} afterwards, and not before: the search may find that a page
-   * is damaged, and its receipts lost.
+   * Finds the receipts for this key and this write's `id`, reading from the disk if necessary. Receipts from before
+   * `sinceMs` may be left out if they are *archived*, that is, in older pages for which the index in memory has no
+   * room. Check {@link horizon} afterwards, and not before: the search may find that a page is damaged, and its
+   * receipts lost.
    */
   find(key: Key, id: Uint8Array, done: (receipts: readonly Uint8Array[]) => void, sinceMs = -Infinity): void {
     const unread: Page[] = [];
@@ -215,8 +219,9 @@ export class Volume {
     const isPage = bytes >= pageBytes;
     const number = (isPage ? undefined : this.#freeSlots.pop()) ?? records.newNumber();
     const write = records.write({ number, form: isPage ? "page" : "slot", kind, partition, atMs, entries: added });
-    // The encoded record ends with its receipts, so they are taken from there. Those of a page are copied, because they
-    // go into the cache, where they would keep a large shared buffer alive.
+    // The journal record that was just encoded ends with the added receipts, so their bytes are taken from there. If
+    // the record is a page, they are copied, because they go into the cache of pages, where they would keep a large
+    // shared buffer alive. The receipts of a smaller record (a slot) are not cached, and need no copy.
     const value = write.value as Uint8Array;
     const entries = isPage ? value.slice(-bytes) : value.subarray(value.length - bytes);
     const fingerprints = added.map(({ keyHash, receipt }) => fingerprintOf(kind, keyHash, receipt));

@@ -1,6 +1,7 @@
 /**
- * The topic under which the risk report asks each member how far it has built its sorted index. Members that run an
- * earlier release do not know the topic, and respond with an empty text.
+ * A member can ask another for one of its reports by name, with the message `report`. This is the name of the report on
+ * how far a member has built its sorted index, which the risk report uses. Members that run an earlier release do not
+ * know the name, and respond with an empty text.
  */
 export const BUILD_TOPIC = "order-build";
 

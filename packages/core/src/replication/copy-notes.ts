@@ -28,8 +28,9 @@ export interface Participants {
  */
 export interface StoredNotes {
   /**
-   * The epoch of the partition's latest assignment when this list was stored. Owners that this assignment has dropped
-   * may still hold copies, and are among `names`.
+   * The epoch of the partition's latest assignment at the time when `names`, the members that may hold copies of the
+   * partition's key states, was stored. Former owners that this assignment has dropped may still hold copies, and so
+   * are among `names`.
    */
   readonly epoch: number;
   readonly provenFor: number;
@@ -47,8 +48,8 @@ export class CopyNotes {
   /**
    * Each member keeps a list of the members to which it has sent copies of key states, and that list is lost when the
    * member is removed or replaced. A later quiescence check makes up for the loss, because it establishes anew where
-   * copies can be. For each partition, this number identifies the set of departed members that the last such check has
-   * accounted for, or is 0 if there was none.
+   * copies can be. For each partition, this is a checksum of the IDs of the removed and replaced instances that the
+   * last such check has accounted for, or 0 if there was none.
    */
   readonly #provenFor: number[];
 
@@ -64,11 +65,13 @@ export class CopyNotes {
   }
 
   /**
-   * After a restart, loads the stored notes of where a partition's copies were sent. `stored` is undefined if they are
-   * lost.
+   * After a restart, loads the stored list of the members that may hold copies of a partition's key states. `stored` is
+   * undefined if the list is lost.
    *
-   * The notes of dropped owners are written after the assignment that drops them. So if the stored epoch is not that of
-   * the current assignment, a crash may have lost some notes. In both cases any member may hold a copy (`EVERYONE`).
+   * When a new assignment drops an owner, that member is added to the list, and the list is stored with the
+   * assignment's epoch. This happens after the assignment itself is stored. So if the list has another epoch than the
+   * current assignment, a crash came in between, and the list may be incomplete. Then, as after a loss, any member may
+   * hold a copy (`EVERYONE`).
    */
   restore(partition: number, stored: StoredNotes | undefined): void {
     this.use(partition);
@@ -92,9 +95,10 @@ export class CopyNotes {
   }
 
   /**
-   * The members that may hold copies of the partition's key states, as reported to a member that wants to remove
-   * tombstones. `epoch` is that of the asking member's assignment. If this member has another assignment, its owners
-   * are listed too, because the asking member may not know of them.
+   * This member's response to another one that wants to remove tombstones: the members that may hold copies of the
+   * partition's key states. `epoch` is that of the asking member's assignment. The responding member may have a
+   * different assignment, and may have sent copies to the owners in it. Those owners are then listed too, because the
+   * asking member may not know of them.
    */
   toldAt(partition: number, epoch: number): string[] {
     const own = this.#participantsOf(partition);
@@ -107,8 +111,9 @@ export class CopyNotes {
   }
 
   /**
-   * Records that this member has stored a key's state in the partition, or sent one to the partition's owners. From
-   * then on, each owner that a new assignment drops is listed as a possible holder of copies.
+   * Records that this member has stored a key's state in the partition, or sent one to the partition's owners. The
+   * owners may then have copies that came from this member, and keep them when they cease to be owners. So from now on,
+   * each owner that a new assignment drops gets a note as a possible holder of copies.
    */
   use(partition: number): void {
     this.#isUsed[partition] = 1;
@@ -148,8 +153,10 @@ export class CopyNotes {
    *
    * Every copy that was sent up to that epoch is now on the owners, or on one of the members `left`, which did not
    * respond to the check. So members that were last sent a copy up to that epoch are taken off the list. One of them
-   * may have passed a copy on to a member in `left`, so all of `left` are listed instead. `departures` identifies the
-   * departed members that the check has accounted for.
+   * may have passed a copy on to a member in `left`, so all of `left` are listed instead.
+   *
+   * The check also makes up for the lists that were lost when members were removed or replaced. `departures` is a
+   * checksum of those members' instance IDs, and is kept to tell later whether more have gone since.
    */
   end(partition: number, since: number, left: readonly string[], departures: number): void {
     for (const [name, sentIn] of this.#noted.get(partition) ?? []) if (sentIn <= since) this.#forget(partition, name);

@@ -13,7 +13,11 @@ interface Use {
   readonly atMs: number;
   /** The number of requests with this idempotency key that have no response yet. */
   inFlight: number;
-  /** Whether any request with this idempotency key may have started its write. */
+  /**
+   * A `Use` describes one remembered idempotency key. This says whether a request with that key has ended without
+   * ruling out that its write was started, as after a timeout. If none has, the key is forgotten when its last request
+   * ends.
+   */
   begun: boolean;
 }
 

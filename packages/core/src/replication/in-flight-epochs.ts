@@ -41,8 +41,8 @@ export class InFlightEpochs {
 
   /**
    * `messageLifeMs` is the longest time for which a message may still arrive after its sender has stopped waiting for
-   * the reply. Messages that this member sent before its restart may still arrive too, so the first epoch treats them
-   * as abandoned at `startedAtMs`.
+   * the reply. Messages that this member sent before its restart may still arrive too. So the first in-flight epoch
+   * counts as having messages in flight until `messageLifeMs` after `startedAtMs`.
    */
   constructor(
     readonly messageLifeMs: number,
@@ -51,7 +51,7 @@ export class InFlightEpochs {
     this.#now = { number: 0, open: 0, givenUpAtMs: startedAtMs };
   }
 
-  /** The number of units of work in flight. */
+  /** The number of this member's requests, repairs and messages that carry key states, and have not ended yet. */
   get open(): number {
     return this.#earlier.reduce((sum, epoch) => sum + epoch.open, this.#now.open);
   }

@@ -3,8 +3,8 @@ import { durationText } from "../base/duration-text.js";
 import { operands } from "../base/shell.js";
 
 /**
- * The topic under which the risk report asks each member for a JSON list of the linked buckets in which it has
- * tombstones or expired values.
+ * A member can ask another for one of its reports by name, with the message `report`. This is the name under which the
+ * risk report asks each member for a JSON list of the linked buckets in which it has tombstones or expired values.
  */
 export const LINK_TOMBSTONES_TOPIC = "link-tombstones";
 

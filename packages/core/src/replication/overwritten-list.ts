@@ -49,7 +49,10 @@ export interface OverwrittenEntry {
   readonly at: number;
 }
 
-/** Called for each value that must be removed from the disk. */
+/**
+ * A node keeps values that were overwritten under last-write-wins as history. This is called for each such value that
+ * must be deleted from the disk, because it is too old or the history has reached a size limit.
+ */
 export type RemoveValue = (hash: bigint, slot: number) => void;
 
 const PARTS_OF_MS = 1_024;
@@ -63,7 +66,8 @@ export class OverwrittenList {
   /** For each entry of the list, the size of its overwritten value in KiB, or 0 if that value was removed. */
   #sizes = new Uint16Array(ENTRIES_FIRST);
   /**
-   * A hash table with chaining finds the list's entries by key hash. For each entry, this is the index of the next
+   * This class has one entry, a position in its arrays, for each overwritten value that the node keeps as history. A
+   * hash table with chaining finds a key's entries by the key's hash. For each entry, this is the index of the next
    * older entry in the same hash chain plus 1, or 0 at the chain's end.
    */
   #older = new Uint32Array(ENTRIES_FIRST);
@@ -78,7 +82,8 @@ export class OverwrittenList {
   #kiB = 0;
   #lastAt = 0;
   /**
-   * A token bucket for `limits.kiBPerSecond`: how many KiB of values may be saved now, and when it was last refilled.
+   * A token bucket that limits the rate at which overwritten values are saved as history (`limits.kiBPerSecond`): how
+   * many KiB may be saved now, and when the bucket was last refilled.
    */
   #allowedKiB = 0;
   #allowedAtMs = 0;
@@ -98,7 +103,10 @@ export class OverwrittenList {
     return this.#kiB;
   }
 
-  /** Fills the list with the values that were found on disk at startup. */
+  /**
+   * Fills this in-memory list with the overwritten values that the node keeps as history, as they were found on disk at
+   * startup.
+   */
   load(entries: OverwrittenEntry[]): void {
     for (const entry of entries.sort((a, b) => a.at - b.at)) this.#append(entry);
   }
@@ -129,9 +137,12 @@ export class OverwrittenList {
   }
 
   /**
-   * Removes the entry of an overwritten value that the caller is about to delete from the disk, where it is stored
-   * under `hash` and `slot`. Slots are reused. If this one now holds a value that was added after the time `lastAt`,
-   * the entry is kept and the result is false, and the caller must not delete the value.
+   * Takes an overwritten value off this in-memory list, because the caller is about to delete it from the disk, where
+   * it is stored under `hash` and `slot`.
+   *
+   * Slots are reused, so this one may hold a newer value by now. To detect that, the caller passes what {@link lastAt},
+   * the time of the newest value in the list, was before it chose what to delete. If the slot's value was added after
+   * that time, it stays in the list, the result is false, and the caller must not delete it.
    */
   drop(hash: bigint, slot: number, lastAt: number): boolean {
     for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {

@@ -12,11 +12,16 @@ import { limits } from "../base/limits.js";
 const SLOW_FACTOR = 2;
 const SLOW_MS = 2;
 /**
- * The normal latency is the lowest mean among this many recent measuring windows, so that it adapts to lasting changes
- * of the load.
+ * Background work slows down when clients' requests take clearly longer than normal. Their mean latency is measured in
+ * successive short windows of time. The normal latency is the lowest mean among this many recent windows, so that it
+ * adapts to lasting changes of the load.
  */
 const NORMAL_WINDOWS = 120;
-/** A measuring window with fewer client requests than this says nothing about latency, and counts as idle. */
+/**
+ * The speed of background work follows the mean latency of clients' requests, which is measured in successive short
+ * windows of time. A window with fewer requests than this has no meaningful mean. The node then counts as idle, and
+ * background work speeds up.
+ */
 const ANSWERS_MIN = 5;
 
 export class Pace {

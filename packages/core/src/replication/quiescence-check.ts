@@ -95,7 +95,8 @@ export class QuiescenceCheck {
 
   /**
    * Begins a quiescence check of the `partitions` among the `members`. `hasDepartures` says whether any member has left
-   * the cluster. The list of the members to which it had sent copies of key states is then lost.
+   * the cluster. Its list of the members to which it had sent copies of key states is then lost. So the check must
+   * assume that any unreachable member holds a copy, unless an earlier check has made up for that loss.
    */
   constructor(
     members: Iterable<string>,
@@ -123,7 +124,10 @@ export class QuiescenceCheck {
     return this.#round;
   }
 
-  /** Members that have not confirmed in this round yet. */
+  /**
+   * The quiescence check asks all members several times over, and each pass is a *round*. These are the members that
+   * have not yet confirmed, in the current round, that they have no older state in flight.
+   */
   get waitingFor(): readonly string[] {
     if (this.isPassed) return [];
     return [...this.#members].filter((name) => !this.#drained.has(name) || this.#heldBy(name).length > 0);
@@ -144,9 +148,9 @@ export class QuiescenceCheck {
   take(name: string, reply: QuiescenceReply): void {
     if (this.isPassed || !this.#members.has(name)) return;
     const mark = this.#marks.get(name);
-    // A reply counts as a confirmation only if it is about the in-flight epoch that the member was asked about. A
-    // member's first reply in a round names a new epoch, and so does the reply of a member that has restarted. The
-    // member is asked about that epoch from now on.
+    // The check asks all members several times over. In each pass, a member's first reply only names the in-flight
+    // epoch that it has just ended, and is no confirmation. The same goes for the reply of a member that has restarted.
+    // The member is then asked about that epoch, and only a reply about it can confirm that all its work has ended.
     const isAnswer = mark !== undefined && mark.boot === reply.boot && mark.epoch === reply.epoch;
     if (!isAnswer) this.#marks.set(name, { boot: reply.boot, epoch: reply.epoch });
     if (isAnswer && reply.isDrained) {

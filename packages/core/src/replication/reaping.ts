@@ -68,16 +68,17 @@ export interface AwayHolders {
 
 /**
  * Finds the unreachable members (`away`) that may hold an older state of a deleted or expired key. The key's record
- * must not be removed until they are back. Returns undefined if there are none (I50). `noted` are the members to which
- * the reachable members report having sent copies of the partition's keys.
+ * must not be removed until they are back. Returns them with the reason, or undefined if there are none (I50).
  *
- * Suppose that some unreachable members have a version that the record covers, and consider the first of them to get
- * it. Either that member created the version, and so is among the `actors` of the record's vector. Or it received the
- * version from a reachable member, and so is among `noted` or the `owners`.
+ * An unreachable member is returned if it is one of the `owners`, one of the `actors` of the record's vector, or among
+ * `noted`, the members to which the reachable ones report having sent copies of the partition's keys. That is enough
+ * for the versions that the record covers. If any unreachable members have such a version, the first of them to get it
+ * has either created it, and so is an actor, or received it from a reachable member, and so is noted or an owner. So at
+ * least that member is returned, and the record stays.
  *
- * Beyond that, a member behind a network partition can coordinate writes that no other member knows of. The record can
- * make some of these obsolete without covering them: under last-write-wins (`needsAll`), or if they are retries of
- * writes that it has replaced (`retries`).
+ * A member behind a network partition can also coordinate writes that no other member knows of, and the record can make
+ * some of these obsolete without covering them. So under last-write-wins (`needsAll`), every unreachable member is
+ * returned. So is a member that may have applied a retry of a write which the record has replaced (`retries`).
  */
 export function awayHolders(
   { actors, needsAll, retries }: Pick<DeadRecord, "actors" | "needsAll" | "retries">,
@@ -208,9 +209,10 @@ export class ReapBatch {
     for (const owner of this.owners) {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
-      // Normally the first owner in the preference list that has a record leads its removal. But any owner may lead
-      // the removal of just the expired values. An earlier owner that stored the record under release 0.4 has no index
-      // entry to tell it when these are due, and would never begin.
+      // Normally, of the owners that have a record, the one that comes first in the preference list leads its removal.
+      // But any owner may lead the removal of just the expired values. An owner ahead of it in that list may have
+      // stored the record under release 0.4, without an index entry that says when those values are due, and would
+      // never begin.
       const isLeftTo = this.earlier.has(owner) && record.expiredByMs === undefined;
       if (step === "ask" && isLeftTo && answer !== "gone") return { reason: "earlier-owner", owner };
       if (passing.has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;
@@ -221,8 +223,11 @@ export class ReapBatch {
 
   /**
    * Remembers whether an owner has no record of the key, given its response in the step `ask` of garbage collection.
-   * Returns false if the record's removal must stop: the owner lacks a tombstone that every owner must have
-   * (`mustBeHeld`), or it had no record when first asked and has received one since.
+   * Returns false if the record's removal must stop, which happens in two cases:
+   *
+   * - The owner lacks the tombstone of a register, which every owner must have stored first (`mustBeHeld`).
+   * - The owner had no record when first asked, and has one now. It may have received an older state in between, and
+   *   passed it on.
    */
   #takeHolding(record: DeadRecord, owner: string, answer: ReapAnswer): boolean {
     const lacking = this.#lacking.get(record);

@@ -24,7 +24,9 @@ export interface MemberRisk {
   readonly oldestTombstone?: OldestDead | undefined;
   /** For each other member, how long ago a comparison of Merkle trees with it last found no difference. */
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
-  /** The member's current and recent faults. */
+  /**
+   * What is going wrong on the member, or did recently, such as a full disk or requests that failed inside the node.
+   */
   readonly faults: readonly Fault[];
   /**
    * For each strongly consistent or ordered bucket, the number of its keys on this member that no read shows. These
@@ -96,7 +98,7 @@ export interface RiskFacts {
    * the report has no permission to list it.
    */
   readonly shown?: <T extends OldestDead | CollectionSize>(about: T) => T;
-  /** By partition, its owners. */
+  /** The names of each partition's owners, indexed by the partition's number. */
   readonly owners: readonly (readonly string[])[];
   /**
    * For each partition, the sets of owners in each of which a strongly consistent write needs a majority. There are two

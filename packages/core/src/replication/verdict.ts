@@ -10,7 +10,10 @@ export const verdictLevels = ["fine", "degraded", "failing"] as const;
 export interface Verdict {
   readonly level: (typeof verdictLevels)[number];
   readonly summary: string;
-  /** What to do, in complete sentences. Empty if the report's other lines say it already, or there is nothing to do. */
+  /**
+   * What an operator should do about the risks that the risk report has found, in complete sentences. Empty if the
+   * report's other lines say it already, or there is nothing to do.
+   */
   readonly advice: string;
 }
 

@@ -61,7 +61,8 @@ export class Comparer {
    * all of `old` as replaced by all of `now`. `pieces` is an upper bound on the number of words or lines in both texts.
    */
   changes(diff: Diff, old: string, now: string, pieces: number): readonly Change[] {
-    // Spend at most half of the remaining budget, so that later comparisons get some too.
+    // All diffs that are shown for one conflict share a budget of computing steps. This diff may spend at most half of
+    // what is left, so that later ones get some too.
     const affordable = Math.floor((this.#steps / 2 - pieces * SPLIT_STEPS) / (pieces + EDITS_MAX * PAIR_STEPS));
     const bound = Math.min(EDITS_MAX, affordable);
     const found = bound > 0 ? diff(old, now, { maxEditLength: bound }) : undefined;

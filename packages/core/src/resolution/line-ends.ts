@@ -68,9 +68,9 @@ function placesIn(original: readonly string[], lines: readonly string[]): (numbe
 }
 
 /**
- * Classifies a difference between line `old` of the original text and line `at` of the edited one. A positive result is
- * the number of lines that were removed here, a negative one the number that were added, and 0 means that the line was
- * changed.
+ * Classifies a difference between line `old` of the original text and line `at` of the edited one, by looking for where
+ * the texts match again. A positive result n means that the edit removed n lines of the original, starting with `old`.
+ * A result of -n means that it inserted n lines, starting with `at`. 0 means that it only changed the line.
  */
 function shiftAt(old: number, at: number, agree: (old: number, at: number, count: number) => boolean): number {
   for (const count of IN_STEP) {

@@ -16,8 +16,9 @@ interface Version {
 }
 
 export function draftOf(merge: MergeView, picks: Picks, versions: readonly Version[]): string {
-  // A conflict about the order of a list gets no markers. The elements are shown in their present order, and the person
-  // can move them.
+  // In the text that a person edits, each unresolved conflict is put between conflict markers, as in Git. A conflict
+  // about the order of a list gets none. The text has the list's elements in their present order, and the person can
+  // move them.
   const isOpen = (part: Part): boolean => valueOfPart(part, picks) === undefined && part.isOrder !== true;
   const open = rowsOf(merge.root).flatMap(({ part }) => (isOpen(part) ? [part] : []));
   const filled = (valueAt: (part: Part, at: number) => string): string => {

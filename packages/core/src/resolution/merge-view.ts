@@ -26,7 +26,8 @@ export type PartValue = string | null;
 
 interface Placed {
   /**
-   * Identifies the part within the view. For a JSON value it is the part's path, so it stays the same when another
+   * A merge is shown to a person as a tree of the value's pieces: its fields, list elements or lines of text. This
+   * identifies one piece within that tree. For a JSON value it is the piece's path, so it stays the same when another
    * version arrives.
    */
   readonly id: string;
@@ -43,16 +44,28 @@ interface Placed {
   readonly label?: string;
 }
 
-/** A field, an element of a list, or some lines of a text. */
+/**
+ * A *part* of a value whose merge is shown to a person: a field, an element of a list, or some lines of a text. `state`
+ * says how the merge has turned out for this part, such as `same` if no version has changed it, or `conflict`.
+ */
 export interface Part extends Placed {
   readonly state: PartState;
-  /** The part's value before the concurrent writes. It is left out if that is not known, and if the state is `same`. */
+  /**
+   * The value of this field, list element or range of lines before the concurrent writes. It is left out if that is not
+   * known, and if no version has changed it (`state` is `same`).
+   */
   readonly ancestor?: PartValue;
-  /** The part's value in each version. The list is empty if the state is `same`. */
+  /**
+   * The value of this field, list element or range of lines in each version. The list is empty if no version has
+   * changed it (`state` is `same`).
+   */
   readonly values: readonly PartValue[];
   /** The indexes of the versions that are known to have changed this part. */
   readonly changedBy: readonly number[];
-  /** The part's merged value. It is left out if the part is in conflict, so that a person must choose. */
+  /**
+   * The value that the automatic merge gives this field, list element or range of lines. It is left out if the versions
+   * conflict here, so that a person must choose.
+   */
   readonly result?: PartValue;
   /**
    * If a merge rule, such as `max`, has decided between conflicting values of this part (the state `ruled`): that rule.
@@ -63,7 +76,10 @@ export interface Part extends Placed {
    * offered it as a resolution.
    */
   readonly joined?: string | undefined;
-  /** Set if this part stands for the order of a list's elements (see `Group.order`). */
+  /**
+   * A merge is shown to a person with one row for each field, list element or range of lines. This is set for an
+   * additional row that stands for the order of a list's elements (see `Group.order`).
+   */
   readonly isOrder?: true;
   /** If this part is the order of a list: the display name of each element, by the element's ID as JSON. */
   readonly labels?: Readonly<Record<string, string>>;
@@ -107,7 +123,11 @@ export interface MergeView {
   /** The whole value before the concurrent writes. Null if it is not known, or if the key did not exist. */
   readonly ancestor: string | null;
   readonly root: Part | Group;
-  /** The number of parts that are `conflict` or `unknown`. */
+  /**
+   * The number of fields, list elements or ranges of lines for which a person must choose a value. The versions have
+   * either changed them in different ways (`conflict`), or differ without saying which of them made the change
+   * (`unknown`).
+   */
   readonly questions: number;
   /** The index of the version whose indentation and line endings the resolved value gets. */
   readonly like: number;
@@ -121,7 +141,8 @@ export interface MergeView {
 }
 
 /**
- * A person's choice for one part: the index of the version whose value to take, or a value that the person has typed.
+ * What a person who resolves a conflict has chosen for one field, list element or range of lines: the index of the
+ * version whose value to take, or a value that the person has typed.
  */
 export type PartPick = number | { readonly value: PartValue };
 /**
@@ -151,13 +172,14 @@ export function isQuestion({ state }: Part): boolean {
 export interface Row {
   readonly part: Part;
   readonly within: readonly string[];
-  /** If the part is a field of a list element: that element's ID, as JSON. */
+  /** If this row of the displayed merge shows a field of a list element: that element's ID, as JSON. */
   readonly element?: string | undefined;
 }
 
 /**
- * Flattens the tree into a list of its parts, in the order of display. The part for a list's order comes after the
- * list's elements.
+ * Flattens a merge that is shown to a person from a tree of nested objects and lists into rows, in the order of
+ * display. There is one row for each field, list element or range of lines. If the versions disagree about a list's
+ * order, the row for that order comes after the list's elements.
  */
 export function rowsOf(root: Part | Group): readonly Row[] {
   const rows: Row[] = [];
@@ -187,8 +209,9 @@ export function labelled<Value extends PartValue | undefined>({ labels }: Part, 
 }
 
 /**
- * The value that a part will have in the result: the person's choice if there is one, and otherwise the merged value.
- * Undefined for a conflict for which nothing is chosen yet.
+ * The value that one field, list element or range of lines (`part`) will have once the key's conflict is resolved: the
+ * person's choice if there is one, and otherwise the value from the automatic merge. Undefined for a conflict for which
+ * nothing is chosen yet.
  */
 export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
   const pick = picks.get(part.id);
@@ -197,9 +220,11 @@ export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
 }
 
 /**
- * Turns a person's choices for the parts into the resolution of the whole key, to pass to `writeBack`. Undefined while
- * some conflict has no choice. If there are neither conflicts nor choices, the value is the one that
- * `resolvers.threeWay()` gives. `shown` has the values of the versions.
+ * Turns a person's choices for single fields, list elements or ranges of lines (`picks`) into the resolution of the
+ * whole key, to pass to `writeBack`. Undefined while some conflict has no choice.
+ *
+ * A person may also override a change that has merged without a conflict. If nothing is in conflict and nothing is
+ * overridden, the value is the one that `resolvers.threeWay()` gives. `shown` has the values of the versions.
  */
 export function choiceOfPicks(
   { kind, root, like, woven }: MergeView,
@@ -208,8 +233,8 @@ export function choiceOfPicks(
 ): Choice | undefined {
   const parts = rowsOf(root).flatMap(({ part }) => (part.state === "same" ? [] : [part]));
   if (parts.some((part) => valueOfPart(part, picks) === undefined)) return undefined;
-  // If the person has chosen the same version for every part, take that version unchanged, with its content type and
-  // its expiry.
+  // If the person has chosen the same version wherever the versions differ, take that version unchanged, with its
+  // content type and its expiry.
   const [first] = picks.values();
   const isAllOf = (at: number): boolean => parts.every((part) => valueOfPart(part, picks) === part.values[at]);
   if (typeof first === "number" && woven !== true && isAllOf(first)) return { kind: "take", from: first };
@@ -219,19 +244,21 @@ export function choiceOfPicks(
 }
 
 /**
- * The choices that resolve every conflict in favor of this version, and keep the merged result everywhere else.
+ * The choices that resolve every conflict in favor of the version with the index `version`, and keep the merged result
+ * everywhere else.
  *
- * This is used instead of taking the whole version if a later write has kept the conflicts open. Such a write stores
- * one version for each conflicting value, and only one of them has its other changes. Taking another version as it is
- * would lose those.
+ * This is used instead of taking that whole version if a later write has kept the conflicts open. Such a write stores
+ * one version for each conflicting value, but puts its own changes to the rest of the document into only one of them.
+ * Taking another of those versions as it is would lose these changes.
  */
 export function answersOf({ root }: MergeView, version: number): Picks {
   return new Map(rowsOf(root).flatMap(({ part }) => (isQuestion(part) ? [[part.id, version]] : [])));
 }
 
 /**
- * The versions as a view should label them. If a later write has stored the conflicting values again (`carried`), the
- * versions' writer and site are those of that write. They are removed, because they need not have set those values.
+ * A key's versions as they should be labelled for a person. If a later write has stored the conflicting values again
+ * (`carried`), each version names the writer and site of that write, which need not be the ones that set its value. The
+ * writer and site are then left out.
  */
 export function namedVersions<Version extends { readonly origin: { readonly writer?: string } }>({
   siblings,
@@ -257,8 +284,9 @@ export function nameOfVersion(
 }
 
 /**
- * Builds the resulting text of a part or a group from the person's choices, without indentation. Conflicts for which
- * nothing is chosen are left out.
+ * Builds the resolved text of a piece of a value, without indentation, from the automatic merge and a person's choices
+ * (`picks`). The piece is either a `Part` (one field, list element or range of lines), or a `Group` (an object, list or
+ * text that consists of such pieces). Conflicts for which nothing is chosen are left out.
  */
 export function assembled(node: Part | Group, picks: Picks): PartValue {
   if (!isGroup(node)) return valueOfPart(node, picks) ?? null;
@@ -272,8 +300,9 @@ export function assembled(node: Part | Group, picks: Picks): PartValue {
 }
 
 /**
- * A group's parts in the order that the person has chosen, if any. An element that the chosen order does not mention
- * stays after its predecessor.
+ * The pieces of an object, list or text (a `Group`), in the order in which they go into the resolved value. For a list
+ * whose versions disagree about the order of its elements, a person may have chosen one. An element that the chosen
+ * order does not mention stays after its predecessor.
  */
 function ordered({ parts, order }: Group, picks: Picks): readonly (Part | Group)[] {
   const picked = parseJson((order !== undefined && picks.has(order.id) && valueOfPart(order, picks)) || "null");

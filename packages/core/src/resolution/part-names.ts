@@ -18,9 +18,9 @@ function isElement(step: PathStep): boolean {
 }
 
 /**
- * A display name for each child that is an element of a collection, from its `title`, `name` or `text` field. Duplicate
- * names get a number. `values` has the child's values, with the merged one first, and the first that has such a field
- * is used.
+ * Display names for the `children` of one JSON list or object. Only an element of a list, or an object's member whose
+ * name looks like a generated ID, gets one: its `title`, `name` or `text` field. Duplicate names get a number. `values`
+ * has a child's merged value and then its value in each version, and the first that has such a field is used.
  */
 export function labelsOf(
   children: readonly { readonly step: PathStep; readonly values: readonly (Json | undefined)[] }[],
@@ -52,8 +52,9 @@ function onOneLine(text: string): string {
 }
 
 /**
- * If the conflict is about a timestamp field, returns the path for a merge rule that covers this field in every element
- * of its collection. A conflict of the kind `unknown` gets none, because no rule applies to those.
+ * If a conflict is about a timestamp field, returns the path to suggest for a merge rule. List elements and generated
+ * IDs in the path become `*`, so that the rule covers the same field in all of them. There is no path if the versions
+ * differ without saying which of them changed the field (the kind `unknown`), because no rule applies then.
  */
 export function timestampPath({ steps, kind, candidates }: OpenPath): string | undefined {
   const name = steps.at(-1);

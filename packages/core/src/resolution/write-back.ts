@@ -67,8 +67,9 @@ export function writeBack(shown: readonly ShownVersion[], choice: Choice): Write
 }
 
 /**
- * For a conflict between a delete and several values: the choice that keeps the merged document, as applications read
- * it. Undefined if `reading` is not a document.
+ * One of the ways in which a person can resolve a conflict between a delete and several values: to keep the merged
+ * document. `reading` is the value that applications get when they read the key. Returns undefined if that is not a
+ * document.
  */
 export function choiceOfDocument(reading?: {
   readonly value?: string;

@@ -21,7 +21,9 @@ export interface MembersView {
   readonly isMember: IsMember;
   /**
    * Whether all members must confirm each step of a change of the partition's owners, and not only its old and new
-   * owners. That is needed if the assignment names an owner whose join this node has not heard of yet.
+   * owners. That is needed if the assignment names an owner whose join this node has not heard of. This node's
+   * membership log may then be incomplete. Each confirmation includes that its sender has the same log, so only those
+   * of all members prove that no join was missed.
    */
   readonly needsAll: boolean;
 }
@@ -51,7 +53,8 @@ export interface ChangeView extends MembersView {
    */
   readonly proposal: Assignment | undefined;
   /**
-   * Whether the named member has stored `proposal`, while it had the same membership log as the author (`authorOf`).
+   * Whether the named member has stored `proposal`, the partition's next assignment. It counts only if that member had
+   * the same membership log as the driver, the member that leads this change of owners (`authorOf`).
    */
   readonly hasAccepted: (name: string) => boolean;
 }
@@ -93,8 +96,9 @@ export function decidersOf(current: Assignment, { members, isMember, needsAll }:
 export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep {
   const { proposal, target } = view;
   const deciders = decidersOf(current, view);
-  // A change of owners begins only when the future owners (`target`) respond too. If one of them were down, the
-  // change could not finish.
+  // A change of owners begins only when the future owners (`target`) have confirmed the partition's current assignment,
+  // in addition to the current owners. That shows that they are up. If one of them were down, the change could not
+  // finish.
   const asked = current.phase === STABLE && proposal === undefined ? [...new Set([...deciders, ...target])] : deciders;
   const unseen = asked.filter((name) => !view.hasSeen(name));
   if (unseen.length > 0) return { kind: "unseen", by: unseen };
@@ -115,8 +119,9 @@ export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep
  * already. A change of owners that has begun is completed or rolled back before a change to another target begins.
  *
  * An owner that was removed from the cluster stays listed among the old owners (`from`) or the new ones (`to`) until a
- * change replaces that list. Acknowledged writes may have counted it towards their quorum, so the list's full length is
- * still needed to tell how many of the other owners may lack such a write (I18).
+ * change replaces that list. Reads must know that it existed, because acknowledged writes may have counted it towards
+ * their quorum. For example, with three owners and W = 2, a write may be on the removed owner and on only one of the
+ * other two (I18).
  */
 export function successorOf(
   current: Assignment,
@@ -134,8 +139,9 @@ export function successorOf(
         : { epoch, from, to, phase: SWITCHING };
     }
     case SWITCHING:
-      // All new owners were removed from the cluster. Go back to reading from the old owners, which is safe because
-      // writes have kept going to them too.
+      // In this phase of a change of owners, reads go to the new owners, and writes to both the old and the new ones.
+      // If all new owners were removed from the cluster, go back to reading from the old ones, which have had all the
+      // writes too.
       if (!to.some(isMember) && from.some(isMember)) return { epoch, from, to, phase: COPYING };
       return { epoch, from: [], to, phase: STABLE };
     case STABLE:

@@ -7,12 +7,13 @@ import type { Worktable } from "./table.js";
 import { fairLeast, fairMost } from "./targets.js";
 
 /**
- * Moves replicas in the table of owners until every member has its ideal number of them, rounded down or up.
+ * Moves replicas in the table of owners until every member has its ideal number of them, rounded down or up, with few
+ * data transfers.
  *
- * `hasChanged` says that some partitions already have new owners in this table. Giving such a replica to yet another
- * member costs no further data transfer, because it has to be copied anyway. Only the search for chains of moves
- * (`moveAlongPaths`) takes that into account. When nothing has changed yet, every move costs one transfer, so the
- * faster greedy method (`moveDirectly`) runs first.
+ * `hasChanged` says that this table has already given some replicas to new owners. Those replicas must be copied
+ * anyway, so giving one of them to yet another member costs no further transfer. Only `moveAlongPaths` takes that into
+ * account. It searches for chains of moves, in which a gives a replica to b, and b gives another to c. If nothing has
+ * changed yet, every move costs one transfer, so the faster greedy method (`moveDirectly`) runs first.
  */
 export function balanceLoads(table: Worktable, hasChanged: boolean): void {
   const balance = new Balance(table);
@@ -43,7 +44,11 @@ class Balance {
   readonly #mustTake = (member: number): boolean =>
     (this.table.load[member] as number) < (this.#least[member] as number);
 
-  /** Moves replicas directly from overloaded to underloaded members, as long as single moves suffice. */
+  /**
+   * Evens out the members' numbers of replicas by handing replicas straight from overloaded to underloaded members. A
+   * member cannot take a replica if it owns that partition already, or if that would upset the spread over zones. So
+   * some imbalance may remain, which `moveAlongPaths` removes by way of further members.
+   */
   moveDirectly(): void {
     for (let taker = 0; taker < this.#count; taker++) {
       const progress = new Int32Array(this.#count);
@@ -145,9 +150,10 @@ class Balance {
     for (const partition of table.partitionsOf[giver] as readonly number[]) {
       if (search.isDone) return;
       const untouched = table.touched[partition] === 0;
-      // Skip a partition that the giver no longer holds. Also skip a partition whose owners are unchanged, once the
-      // search for a chain of moves has reached all members. Each move in such a partition costs a data transfer, so it
-      // cannot reach any member more cheaply.
+      // This loop lists the replicas that the member `giver` could hand to others, for a search for the chain of such
+      // moves with the fewest data transfers. Skip a partition that `giver` no longer holds. Also skip a partition
+      // whose owners are unchanged, if the search has already found some chain to every member. Moving a replica of
+      // that partition always costs a transfer, and so cannot give a cheaper chain.
       if ((untouched && search.unreached === 0) || table.slotOf(partition, giver) < 0) continue;
       const counts = table.countZones(partition);
       const giverIsNew = !untouched && !table.ownedBefore(partition, giver);

@@ -61,9 +61,10 @@ class FirstOwners {
   }
 
   /**
-   * Takes a member that comes first in too few preference lists, and makes it first in one more. It swaps places with
-   * another owner, which may in turn take the first place in another partition. Returns false if no member is first too
-   * rarely, or no such chain of swaps begins at a member that can spare a first place.
+   * Finds a member that comes first in too few preference lists, and makes it first in one more, by swapping it with
+   * that list's first owner. If that owner would then be first too rarely, it takes the first place of another list in
+   * turn, and so on, until the chain reaches a member that is first more often than its minimum. Returns false if no
+   * member is first too rarely, or if there is no such chain.
    */
   provide(): boolean {
     return this.#shift(this.#isAbove(this.#least), this.#isBelow(this.#least));

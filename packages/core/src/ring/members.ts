@@ -27,8 +27,8 @@ export class Members {
   constructor(
     readonly byName: ReadonlyMap<string, Member> = new Map(),
     /**
-     * The IDs of the instances (data directories) that were removed or replaced. They never become members again, even
-     * if a `joined` event for them arrives later.
+     * The instance IDs that members had before they were removed or replaced. A node with one of these IDs never
+     * becomes a member again, even if a `joined` event for it arrives later.
      */
     readonly retired: ReadonlySet<number> = new Set(),
   ) {}

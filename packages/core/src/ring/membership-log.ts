@@ -66,7 +66,10 @@ export interface Changed extends Authored {
 
 export type MembershipEvent = Joined | Replaced | Leaving | Staying | Removed | Changed;
 
-/** Weights are whole numbers from 1 to this. */
+/**
+ * The largest weight that a member can have. Weights are whole numbers from 1, and members hold data in proportion to
+ * them.
+ */
 export const WEIGHT_MAX = 1_000_000;
 /** The weight of a member that joins without one. */
 export const WEIGHT_DEFAULT = 1;

@@ -17,14 +17,20 @@ export interface Arrival extends PartitionWeight {
 }
 
 export interface Moves extends PartitionWeight {
-  /** Partitions that would get other owners. */
+  /** The number of partitions that would get other owners if a planned change of the membership were made. */
   readonly partitions: number;
   /** The number of partition replicas that would be copied to new owners. */
   readonly replicas: number;
   readonly arrivals: readonly Arrival[];
-  /** The smallest number of replicas on responding members that any partition would have while the change runs. */
+  /**
+   * The smallest number of replicas on responding members that any partition would have while data is being copied for
+   * a planned change of the membership.
+   */
   readonly fewestReplicas: number;
-  /** The smallest number of replicas that any partition would have afterwards: below N when too few members remain. */
+  /**
+   * The smallest number of replicas that any partition would have once a planned change of the membership is complete.
+   * It is below N if too few members remain.
+   */
   readonly fewestAfter: number;
 }
 

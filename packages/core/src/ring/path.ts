@@ -1,6 +1,10 @@
 /**
- * Finds the cheapest chain of moves from an overloaded to an underloaded member: augmenting paths whose steps cost 0 or
- * 1 (a 0-1 breadth-first search).
+ * A search for the cheapest way to shift load from an overloaded member to an underloaded one, while a new ring is
+ * computed. In a *move*, one member hands its replica of a partition, or its place as first owner, to another. If no
+ * single move will do, a chain may: a gives a replica to b, and b gives another to c.
+ *
+ * A move of a replica costs 1 if it adds a data transfer, and 0 if not, as when that replica has to be copied anyway.
+ * So this is a 0-1 breadth-first search for an augmenting path.
  */
 
 /** One move: in `partition`, the member `giver` hands its replica (or its position as first owner) to `taker`. */
@@ -13,9 +17,12 @@ export interface ReplicaMove {
 const UNREACHED = 0x7fff_ffff;
 
 /**
- * One search for the cheapest chain of moves from a *source* (a member with load to give) to a *sink* (a member with
- * room for it). The graph is not stored: the search calls `offerSteps` for each member that it visits, which reports
- * the possible moves through `offer`.
+ * One search for the cheapest way to shift load from a *source* (a member with too much) to a *sink* (a member with
+ * room). The result is a chain of moves, in each of which one member hands a replica, or its place as first owner, to
+ * the next. A move costs 0 or 1, and the cost of a replica's move is the number of data transfers that it adds.
+ *
+ * The possible moves are not stored. The search calls `offerSteps` for each member that it visits, which reports that
+ * member's moves through `offer`.
  */
 export class PathSearch {
   readonly #distance: Int32Array;
@@ -23,19 +30,24 @@ export class PathSearch {
   #now: number[] = [];
   #next: number[] = [];
   #depth = 0;
-  /** The number of members to which the search has not yet found any chain of replica moves. */
+  /**
+   * This class searches for a chain of members that each hand a replica to the next, beginning at an overloaded member.
+   * This is the number of members to which it has not found any such chain yet.
+   */
   unreached: number;
 
   /**
-   * The end of the cheapest chain of replica moves: a member with room for more load, which the search has reached at
-   * the lowest possible cost. Once this is set, the search can stop.
+   * This class searches for a chain of members that each hand a replica to the next, from an overloaded member to one
+   * with room, with the fewest data transfers. This is the member at the end of that chain, once it is certain that no
+   * chain needs fewer. The search can then stop.
    */
   #nearest: number | undefined;
   #isSink: (member: number) => boolean = () => false;
 
   /**
-   * `members` is the number of members. `cheapestStep` is a lower bound for the cost of one move, which lets the search
-   * stop early.
+   * Prepares a search for the cheapest chain of moves, in each of which one member hands load to the next. `members` is
+   * the number of members. `cheapestStep` is the lowest cost that a move can have: 0 if some need no data transfer, and
+   * 1 if all cost the same. The search stops as soon as a move of that cost reaches a member with room for more load.
    */
   constructor(
     members: number,
@@ -63,8 +75,9 @@ export class PathSearch {
     for (this.#depth = 0; this.#next.length > 0; this.#depth++) {
       this.#now = this.#next;
       this.#next = [];
-      // `#now` has the members that are reached at the current cost. A move of cost 0 appends to it while this loop
-      // runs.
+      // This is a breadth-first search from the overloaded members, in which handing a replica to another member costs
+      // 1 if it adds a data transfer, and otherwise 0. `#now` has the members that are reached at the total cost
+      // `#depth`, and `#next` those that cost one more. So a move of cost 0 appends to `#now` while this loop runs.
       for (let i = 0; i < this.#now.length; i++) {
         const member = this.#now[i] as number;
         if (this.#distance[member] !== this.#depth) continue;
@@ -76,23 +89,32 @@ export class PathSearch {
     return undefined;
   }
 
-  /** Whether the search has found its cheapest path, so that there is no need to offer further steps. */
+  /**
+   * Whether this search has found the chain of replica moves that relieves an overloaded member with the fewest data
+   * transfers. If so, the caller need not report further possible moves to {@link offer}.
+   */
   get isDone(): boolean {
     return this.#nearest !== undefined;
   }
 
-  /** Whether a step of `cost` would reach `taker` more cheaply than any so far. */
+  /**
+   * This class searches for chains of members that each hand a replica to the next, with few data transfers. This tells
+   * whether handing one from the member that is being visited to the member `taker`, which adds `cost` transfers, would
+   * give a chain to `taker` with fewer transfers than any found so far.
+   */
   wants(taker: number, cost: 0 | 1): boolean {
     return (this.#distance[taker] as number) > this.#depth + cost;
   }
 
   /**
-   * Tells the search of a possible replica move from the member that it is visiting. The move is kept if it reaches its
-   * receiving member more cheaply than any chain of moves found so far.
+   * Reports that the member being visited could hand a replica to another member (`step`), which would add `cost` data
+   * transfers. This class searches for the chain of such moves that relieves an overloaded member with the fewest
+   * transfers. It keeps the move if that reaches the receiving member with fewer than any chain found so far.
    */
   offer(step: ReplicaMove, cost: 0 | 1): void {
-    // A path may use each partition only once. Each move was checked against the partition's current owners, so two
-    // moves together might break its spread over zones.
+    // The search builds chains of moves, in each of which one member hands its replica of a partition to the next. A
+    // chain may have only one move in each partition. Each move was checked against the partition's current owners, so
+    // two together might put too many of its replicas into one zone.
     if (!this.wants(step.taker, cost) || this.#uses(step.giver, step.partition)) return;
     if (this.#distance[step.taker] === UNREACHED) this.unreached--;
     this.#distance[step.taker] = this.#depth + cost;

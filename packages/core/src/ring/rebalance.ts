@@ -12,9 +12,10 @@ import type { PlacedMember } from "./targets.js";
 import { targetsOf } from "./targets.js";
 
 /**
- * The table for `members` (ordered by name) that follows `before`. Every partition is owned by distinct members, spread
- * over the zones as evenly as possible. Every member holds close to its ideal number of replicas and is first owner of
- * its fair share.
+ * Computes the table of each partition's owners for a new set of `members` (ordered by name). It starts from `before`,
+ * the table for the previous members, and moves as few replicas as it can. Every partition is owned by distinct
+ * members, spread over the zones as evenly as possible. Every member holds close to its ideal number of replicas, and
+ * is the first owner of its fair share of partitions.
  */
 export function rebalance(
   before: Table,

@@ -33,8 +33,9 @@ interface Fold {
   readonly members: Members;
   readonly table: Table;
   /**
-   * The members and table from before the last event that moved partitions, if that event was a `leaving`. Cancelling
-   * the leave restores this table, so that the partitions return to their former owners.
+   * The members, and the table of each partition's owners, from before the last membership event that moved partitions,
+   * if that event was a member's `leaving`. Cancelling the leave restores this table, so that the partitions return to
+   * their former owners.
    */
   readonly beforeLeave?: Pick<Fold, "members" | "table"> | undefined;
 }

@@ -3,8 +3,9 @@ import { assert } from "../base/assert.js";
 import type { PlacedMember, Targets } from "./targets.js";
 
 /**
- * Marks a slot of a table that has no owner. Such slots occur while a table is being computed, but never in a finished
- * table.
+ * A table of owners is an array with one *slot* for each replica of each partition, which names the member that holds
+ * the replica. This value marks a slot without a member. Such slots occur while a table is being computed, but never in
+ * a finished one.
  */
 export const VACANT = 0xffff;
 
@@ -31,8 +32,9 @@ export class Worktable {
   readonly load: Int32Array;
   /**
    * For each member, the partitions that it owns. Nothing is ever removed from these lists, so one may include
-   * partitions that the member has since given away. The order within each list depends only on the set of members, so
-   * all nodes compute the same ring.
+   * partitions that the computation of this ring has since moved to another member. Balancing moves the first suitable
+   * partition of a list, so the order decides the resulting ring. That order is deterministic, so all nodes compute the
+   * same ring.
    */
   readonly partitionsOf: readonly number[][];
   readonly #before: Uint16Array;
@@ -75,7 +77,10 @@ export class Worktable {
     this.touched[partition] = 0;
   }
 
-  /** Makes `member`, which must not own the partition yet, the owner in this slot, instead of the present one. */
+  /**
+   * Makes `member` the owner in one *slot*, a place in a partition's preference list, instead of the present owner.
+   * `slot` is the partition's number times `width`, plus the place. The member must not own that partition yet.
+   */
   assign(slot: number, member: number): void {
     const partition = Math.floor(slot / this.width);
     const previous = this.owners[slot] as number;
@@ -138,8 +143,9 @@ export class Worktable {
 }
 
 /**
- * Translates the owners in the previous table, which are indexes into its own list of members, into indexes into the
- * new list `members`. An owner that is no longer a member becomes {@link VACANT}.
+ * `before` is the table of each partition's owners from before a change of the membership, and names them by indexes
+ * into its own list of members. This translates them into indexes into the new list `members`. An owner that is no
+ * longer a member becomes {@link VACANT}.
  */
 function renumber(before: Table, members: readonly PlacedMember[]): Uint16Array {
   const numbers = new Map(members.map((member, number) => [member.name, number]));
@@ -148,9 +154,12 @@ function renumber(before: Table, members: readonly PlacedMember[]): Uint16Array 
 }
 
 /**
- * All partitions, in an order that depends on the membership (an odd stride visits every number below a power of two
- * once). With one fixed order the same partitions would move at every change, and the same members would always share
- * partitions.
+ * All partitions, in the order in which balancing considers them for a move to another member. The order depends on the
+ * membership. With one fixed order the same partitions would move at every change, and the same members would always
+ * share partitions.
+ *
+ * It counts in steps of an odd number (`stride`), modulo the number of partitions. That is a power of two, so each
+ * partition comes up exactly once.
  */
 function* scatteredPartitions(partitions: number, members: readonly PlacedMember[]): Generator<number> {
   let seed = 0x811c9dc5;

@@ -39,9 +39,9 @@ export interface Targets {
 const ROUNDING = 1e-6;
 const BISECTIONS = 80;
 
-/** The fewest replicas that a balanced member holds. */
+/** The fewest replicas that a member should hold: its fair share by weight (`ideal`), rounded down. */
 export const fairLeast = (ideal: number): number => Math.floor(ideal + ROUNDING);
-/** The most replicas that a balanced member holds. */
+/** The most replicas that a member should hold: its fair share by weight (`ideal`), rounded up. */
 export const fairMost = (ideal: number): number => Math.ceil(ideal - ROUNDING);
 
 /**
@@ -97,8 +97,8 @@ function zoneReplicas(weights: readonly number[], bounds: ZoneBounds, partitions
 
 /**
  * Finds how many replicas a member should get per unit of its weight, so that all zones together hold exactly the
- * replicas of all partitions. It uses bisection and not a division, because each zone has a minimum and a maximum, and
- * they reach these at different values.
+ * replicas of all partitions. Dividing the replicas by the total weight would not do, because a zone must hold a
+ * minimum number of replicas and may not exceed a maximum, whatever its members' weights. So it uses bisection.
  */
 function levelOf(
   weights: readonly (readonly number[])[],

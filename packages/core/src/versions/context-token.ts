@@ -141,8 +141,9 @@ function hashOf(primitives: Primitives, secret: Uint8Array, keyId: Uint8Array, b
 }
 
 /**
- * Begins the bytes that a token's signature covers. The caller appends the token's body. The key's name is written with
- * its length, so that no other pair of key and body gives the same bytes.
+ * A causal context is given to clients as a signed token. This begins the bytes that the signature covers, and the
+ * caller appends the token's body, the encoded context. The key's name is written with its length, so that no other
+ * pair of key and body gives the same bytes.
  */
 function hashedFor(primitives: Primitives, keyId: Uint8Array): Writer {
   const writer = scratchFor(primitives.text);

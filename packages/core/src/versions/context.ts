@@ -25,9 +25,12 @@ export interface CausalContext {
 export const EMPTY_CONTEXT: CausalContext = { vector: VersionVector.EMPTY, stamp: NO_STAMP };
 
 /**
- * The context of a read over HTTP that found no trace of the key (I1130). A write with this context replaces nothing,
- * but shows that its writer has read the key. That distinguishes it from {@link EMPTY_CONTEXT}, which a delete that had
- * nothing to remove also returns. The two differ only in the timestamp 1, which no real version has.
+ * The context of a read over HTTP that found no trace of the key (I1130). Such a read would otherwise return no
+ * context, and a write of a document without one overwrites whatever another client has created since. A write with
+ * this context replaces nothing.
+ *
+ * It differs from {@link EMPTY_CONTEXT}, which a delete that had nothing to remove also returns, only in the timestamp
+ * 1, which no real version has.
  */
 export const FOUND_NOTHING: CausalContext = { vector: VersionVector.EMPTY, stamp: 1 as Stamp };
 

@@ -1,7 +1,10 @@
 /**
  * Tells when a version's value was first created. The root of the version's change record has that timestamp, and later
- * edits do not change it. Only the first bytes of the record are parsed (docs/formats/changes.md), because every read
- * of a state with expired siblings needs this.
+ * edits do not change it.
+ *
+ * Concurrent edits of a JSON value share their latest expiry, except for an edit that had expired before the others'
+ * value was created (shared-expiry.ts). So a read of a state with expired siblings needs this time. To keep that fast,
+ * only the first bytes of the record are parsed (docs/formats/changes.md).
  */
 import { MalformedError, Reader } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";
@@ -17,12 +20,11 @@ const PLACEHOLDERS = 2;
 
 /**
  * A marker in a change record, for a put whose writer had found the key absent. Concurrent edits of a JSON value
- * normally share the latest of their expiry times, but a version with this marker keeps its own.
+ * normally share the latest of their expiry times. Such a put has edited nothing, so its version keeps its own expiry.
  *
- * The marker is stored in the change record's field for the newest timestamp that the writer had read. A write that
- * creates a key has no use for that field, so earlier releases read the record as before. Read as a timestamp, the
- * marker is a few hours after 1970 began. The field is stored rounded, and this value is one that the rounding leaves
- * unchanged.
+ * The marker is stored in the record's field for the newest timestamp that the writer had read, which a write that
+ * creates a key does not need. Earlier releases read it as a harmless timestamp from early in 1970. The field is stored
+ * rounded, so the marker is a number that rounding does not change.
  */
 export const EXPIRES_ALONE: number = 2 ** 35;
 

@@ -1,11 +1,11 @@
 /**
- * Removes expired values from a state whose record must stay on disk, for retries, for a link, or for its other
- * siblings (I1165, decision 29). Each expired version is replaced by an *emptied* version, which has the same timestamp
- * and expiry, and no value.
+ * Removes expired values from a state whose record must stay on disk (I1165, decision 29). A record stays while its
+ * writes may be retried, while a linked site may still need it, or because it has other, live siblings. Each expired
+ * version is replaced by an *emptied* version, which has the same timestamp and expiry, and no value.
  *
- * An emptied version is not a delete. So it does not remove a concurrent write that only extends the TTL, does not
- * cause a conflict, and loses against every write that its original loses against. It is computed from its original
- * alone, so all replicas and sites produce the same bytes, and need not send them to each other.
+ * An emptied version is not a delete. So it does not remove a concurrent write that only extends the TTL, and does not
+ * cause a conflict. Under last-write-wins, every write that beats its original beats it too. It is computed from its
+ * original alone, so all replicas and sites produce the same bytes, and need not send them to each other.
  */
 import { limits } from "../base/limits.js";
 import { ChainActor } from "./actor.js";
@@ -49,13 +49,15 @@ export function expiringValues(state: KeyState, sharedFromMs: number): ExpiringV
   const shared = withSharedExpiry(values, sharedFromMs);
   const found: ExpiringValue[] = [];
   for (const version of state.siblings) {
-    // If a retried write was applied twice, its second version is not among `values`, and is skipped here. That
-    // duplicate is removed together with the write's first version.
+    // `values` has the versions with a value that readers see. If a retried write was applied twice, readers see only
+    // one of its two versions, so the other gets no `endMs` here, and is not listed for removal. That duplicate
+    // disappears anyway when the visible version is replaced.
     const endMs = shared[values.indexOf(version)]?.expiresAtMs;
     if (endMs === undefined || version.dot.actor.birth >= EMPTIED_BIRTHS) continue;
     // Concurrent edits of a JSON value share their latest expiry, but only since this cluster's upgrade at
-    // `sharedFromMs`. An edit that expired before then has its value removed even if it is small. Otherwise a linked
-    // site that upgraded at another time could give it the later expiry, and read a different value.
+    // `sharedFromMs`. An edit that expired before then stays expired here. A linked site that upgraded earlier would
+    // give it the later expiry, and so read a different merged value. Removing the edit's value makes both sites read
+    // the same. So it is removed even if it is too small to be worth removing for space.
     const hasEnded = endMs <= sharedFromMs && values.length > 1 && isEdit(version);
     const isLarge = version.value.length + (version.changes?.length ?? 0) >= limits.emptiedBytesMin;
     if (isLarge || hasEnded) found.push({ version, endMs, isEdit: isEdit(version) && !hasEnded });

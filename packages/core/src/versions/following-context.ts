@@ -12,7 +12,10 @@ const TOKEN_AT = 1 + OPERATION_ID_BYTES;
 
 /** The context of a write that builds on an earlier write whose response the client has not received yet. */
 export interface FollowingContext {
-  /** The operation id of the earlier write. */
+  /**
+   * A client may send a write on top of its own previous write of the key, before it has the response to that one. This
+   * is the operation id of the previous write.
+   */
   readonly follows: Uint8Array;
   /** The last context that the client has received. */
   readonly token: Uint8Array;
@@ -22,7 +25,11 @@ export function followingContext({ follows, token }: FollowingContext): Uint8Arr
   return Uint8Array.of(MARK, ...follows, ...token);
 }
 
-/** Decodes what {@link followingContext} has encoded. Returns undefined for any other kind of context. */
+/**
+ * A client that sends a write before it has the response to its previous one has no causal context for it yet. It sends
+ * a special context instead, which names that previous write. This decodes such a context, and returns undefined for
+ * any other kind.
+ */
 export function parseFollowingContext(context: Uint8Array): FollowingContext | undefined {
   if (context[0] !== MARK || context.length < TOKEN_AT) return undefined;
   return { follows: context.subarray(1, TOKEN_AT), token: context.subarray(TOKEN_AT) };

@@ -90,8 +90,9 @@ export function withoutExpired(state: KeyState, nowMs: number, sharedFromMs = 0)
  * The timestamp of the newest value that has passed its own expiry at `nowMs`, or undefined if none has. The client's
  * `resolvers.lww()` hides all values older than this, so that an overwritten value does not reappear (I282).
  *
- * That newest value may itself still be shown, because it shares a later expiry with a concurrent edit. The result is
- * then one higher, so that the resolver hides that value too.
+ * A read may still return that newest value, if it shares the later expiry of a concurrent edit for the sake of their
+ * merge. But `resolvers.lww()` does not merge, so for it the value has expired. The result is then the value's
+ * timestamp plus 1, so that the resolver hides this value too.
  */
 export function newestExpired(state: KeyState, nowMs: number, sharedFromMs = 0): Stamp | undefined {
   const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>

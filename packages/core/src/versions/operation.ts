@@ -35,9 +35,12 @@ export function isOfFunction(check: bigint): boolean {
 
 /**
  * Whether a deduplication record with the same idempotency key as a write really belongs to that write. The arguments
- * are their `check` fingerprints, which say what each write does. A write with the check 0 matches any record, because
- * its idempotency key is derived from all that it does. A 32-bit check is compared with the lower half of the record's
- * check, whose upper half may hold a tag for the kind of write.
+ * are their `check` fingerprints, which say what each write does. They match if they are equal, and in two more cases:
+ *
+ * - The write's check is 0. Such a write, like most calls from an AWS SDK, has an idempotency key that is derived from
+ *   all that it does, so the key alone identifies it.
+ * - The write's check equals the lower 32 bits of the record's. A function, such as a patch, has a check of only 32
+ *   bits, so that the versions it writes can use the upper half for a mark, such as that of an undo.
  */
 export function isSameCheck(ofWrite: bigint, ofReceipt: bigint): boolean {
   return ofWrite === ofReceipt || ofWrite === 0n || ofWrite === BigInt.asUintN(32, ofReceipt);
@@ -67,9 +70,10 @@ export function isRestoring(operation: Operation | undefined): boolean {
  * Whether the operation is tagged as the increment of a number in an item. Only release 0.2 wrote this tag (decision
  * 82).
  *
- * If a retry applies such a write twice, with two dots, both versions are kept, although they are duplicates. Merging
- * their values counts the increment only once. That relies on a condition: every writer whose context covers one of the
- * two dots must also have seen the write's deduplication record.
+ * If a retry applies such a write twice, with two dots, neither version is dropped as a duplicate. Each has a receipt
+ * of the increment in its change record, by which the merge of their values counts it only once. That works only if
+ * every writer that replaces one of the two versions has seen its receipt. If one version were hidden from readers, a
+ * write could replace it unseen.
  */
 export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;
@@ -128,9 +132,10 @@ export function compareOperations(a: Operation, b: Operation): number {
 }
 
 /**
- * An operation's fingerprint (`check`) in the form in which operations are compared. The first attempt of a call from
- * an AWS SDK may have a random lower half, which its retry lacks (base/call-check.ts). That half is cleared here, so
- * that both attempts count as one write even if each has created a version.
+ * An operation's fingerprint (`check`) in the form in which operations are compared. Applications' tests often make an
+ * AWS SDK use one ID for all calls. To tell two equal calls apart then, a first attempt gets a random number as the
+ * lower half of its check, while a retry has 0 there (base/call-check.ts). That half is cleared here, so that a first
+ * attempt and its retry count as one write even if each has created a version.
  */
 function withoutAttempt(check: bigint): bigint {
   return isFirstAttempt(low32(check)) ? (check >> 32n) << 32n : check;

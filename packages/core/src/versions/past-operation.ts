@@ -21,7 +21,10 @@ export interface PastOperation {
 /** One buffer is shared by all calls, because allocating a new one would take longer than the encoding. */
 const writer = /* @__PURE__ */ new Writer(noText);
 
-/** Encodes operations one after another, each starting with its id. */
+/**
+ * Encodes the deduplication records of earlier writes one after another, each starting with its write's idempotency
+ * key.
+ */
 export function encodePast(operations: readonly PastOperation[]): Uint8Array {
   writer.reset();
   for (const { operation, dot, stamp } of operations) {

@@ -29,12 +29,12 @@ export function reapableFromMs(state: KeyState): number {
 
 /**
  * One entry for each write with an idempotency key that this state has replaced, which says where and until when a
- * retry of that write may have been applied.
+ * retry of that write may have been applied. That is until `untilMs`, in milliseconds since the epoch, and by the
+ * instance `by`, or by any member if that is undefined.
  *
  * Such a retry may have created a duplicate version on another member. Only this state's deduplication record shows
- * that the duplicate is obsolete too, so garbage collection must take it into account. The retry may have been
- * coordinated until `untilMs`, in milliseconds since the epoch, by the instance `by`, or by any member if that is
- * undefined.
+ * that the duplicate is obsolete too. So garbage collection must keep the state while a member that may hold such a
+ * duplicate is unreachable.
  */
 export function possibleRetries({ siblings }: KeyState): { untilMs: number; by: number | undefined }[] {
   return siblings

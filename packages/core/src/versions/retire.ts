@@ -22,7 +22,7 @@ import type { LifetimeEvents } from "./version-vector.js";
 const INSTANCE_HEADER_BYTES = 7;
 
 export interface VectorBound {
-  /** The encoded size above which actors are removed. */
+  /** The size in bytes above which an encoded version vector is truncated, by removing its oldest actors. */
   readonly bytesMax: number;
   /** The dots that the version vector must still cover after it is truncated: those of the current siblings. */
   readonly keep: readonly Dot[];
@@ -38,8 +38,8 @@ export interface VectorBound {
    */
   readonly minting?: Lifetime & { readonly instance: number };
   /**
-   * Whether an instance still belongs to a member. Actors of departed instances are removed first. Without this
-   * function, no instance counts as departed.
+   * Whether an instance still belongs to a member. When a version vector is too large, the actors of instances that
+   * have left the cluster are removed from it first. Without this function, no instance counts as having left.
    */
   readonly isCurrentInstance?: ((instance: number) => boolean) | undefined;
 }
@@ -54,8 +54,9 @@ export interface BoundedVector {
 }
 
 /**
- * Truncates a version vector to `bound.bytesMax` by removing actors, as far as `bound.keep` and `bound.minting` allow.
- * The result is deterministic.
+ * Truncates a version vector to `bound.bytesMax` by removing actors. It never removes the counters that cover the dots
+ * in `bound.keep`, or the entry in which the caller creates new dots (`bound.minting`), so the result may stay too
+ * large. The result is deterministic.
  */
 export function boundVector(vector: VersionVector, bound: VectorBound): BoundedVector {
   let excess = vectorBytes(vector) - bound.bytesMax;
@@ -102,10 +103,12 @@ function lifetimesByInstance({ lifetimes }: VersionVector): Map<number, number> 
 }
 
 /**
- * How many bytes of an encoded version vector are saved if truncation reduces its entry `events` to the counters in
- * `runs`. The result can be negative, because removing some counters can break up one run of the run-length encoding
- * into several. `left` counts each instance's remaining entries: removing the last one also saves the instance's
- * header.
+ * A version vector that is too large is shortened by removing counters. This computes how many encoded bytes are saved
+ * if its entry `events` keeps only the counters in `runs`. The result can be negative, because removing some counters
+ * can break up one run of the run-length encoding into several.
+ *
+ * The encoding groups entries by instance, with a header for each group. `left` counts each instance's remaining
+ * entries, because removing the last one also saves that header.
  */
 function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<number, number>): number {
   const before = eventsBytes(events);

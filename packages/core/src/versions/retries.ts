@@ -70,12 +70,12 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
  * was down for hours may return with a duplicate version of that write, and the record shows that the duplicate is
  * obsolete too.
  *
- * If a replaced version has no idempotency key, the new version also inherits the records that the replaced one
- * carried. It leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
+ * If a replaced version has no idempotency key of its own, the key's newest records are those that it carried. So the
+ * new version inherits them. It leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
  *
  * With `all`, it inherits from every replaced version and regardless of age, up to `FALLBACK_PASSES_MAX`. A fallback
- * sets `all`, because the owners have not seen its versions yet, and so have none of these records in their journals.
- * Other members may hold duplicates of any of these writes.
+ * sets `all`. The owners have not seen its versions yet, and so have none of these records in their journals, but need
+ * them to remove duplicates that other members may hold.
  */
 export function operationsReplaced(
   replaced: readonly Sibling[],
@@ -166,9 +166,10 @@ export function withoutReplacedDuplicates(
     left -= duplicates.length * siblings.length;
     return left < 0 ? NONE : siblings.filter((other) => !isOf(other, operation) && coversAny(other, duplicates));
   };
-  // Two writes that each replace whatever they find may both have been applied twice, and each may have replaced one
-  // attempt of the other. The remaining version of each then looks like the duplicate of a replaced write. Removing
-  // both versions would lose both writes, so in that case both stay.
+  // A sibling is normally removed if another attempt of the same write was replaced, because the replacing client meant
+  // to replace the write as a whole. But two writes that replace whatever they find may both have been applied twice: A
+  // then B at one member, and B then A at another. Each remaining version has then replaced an attempt of the other
+  // write. Removing both would lose both writes, so in that case both stay.
   const isReplaced = (sibling: Sibling): boolean =>
     replacersOf(sibling).some((other) => !replacersOf(other).includes(sibling) && left >= 0);
   const kept = siblings.filter((sibling) => !isReplaced(sibling));

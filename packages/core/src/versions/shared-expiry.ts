@@ -27,9 +27,10 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
   let createdAtMs = Infinity;
   for (const edit of edits) {
     if (endOf(edit) < endOf(last)) {
-      // Do not give an edit the later expiry if it had expired before the longer-lived edits' value was first
-      // created. It then belongs to an earlier value of the key, and must not come back (I918). The same holds if it
-      // had expired before `sharedFromMs`, when the cluster began to share expiries.
+      // `edits` are concurrent edits of a JSON value, with the latest expiry first, and each normally gets that latest
+      // expiry. `createdAtMs` is when the value was created that the edits before this one have changed. If this edit
+      // had expired by then, it belongs to an earlier value of the key, and must not come back (I918). The same holds
+      // if it had expired before `sharedFromMs`, when the cluster began to share expiries.
       if (endOf(edit) <= Math.max(createdAtMs, sharedFromMs)) break;
       prolonged.add(edit);
     }
@@ -40,8 +41,9 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
 
 /**
  * Whether a version is an edit of a JSON value, and so shares the latest expiry of all concurrent edits. An edit's
- * writer has read the key, which shows in a context or in a change record. Either is enough, because a key's first
- * update has a change record but no context, and a bucket that keeps no change records has only contexts.
+ * writer has read the key first, and there are two signs of that: the write had a causal context, or the version has a
+ * change record. Either is enough. A key's first update has only a change record, because its read found nothing and so
+ * gave no context. A bucket that keeps no change records has only contexts.
  */
 export function isEdit(version: Sibling): boolean {
   const { deleted, changes, origin } = version;
@@ -50,9 +52,9 @@ export function isEdit(version: Sibling): boolean {
 }
 
 /**
- * Whether a version is a copy of another, written by the undo of a conflict's resolution, or by an import into a new
- * key. A copy has a change record like an edit, but does not share the expiry of concurrent edits. It already has the
- * expiry that was in effect for its original.
+ * Whether a version is a copy of an earlier one. Copies are written when the resolution of a conflict is undone, and
+ * when versions are imported into a new key. A copy has a change record like an edit, but does not share the expiry of
+ * concurrent edits. It already has the expiry that was in effect for its original.
  */
 function isCopy({ operation, clock, dot }: Sibling): boolean {
   const { lifetimes } = clock.before(dot);

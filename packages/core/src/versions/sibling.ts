@@ -37,8 +37,8 @@ export interface Touch {
    */
   readonly repeats: VersionVector;
   /**
-   * The newest timestamp among the writes that really set the value (`repeats`), as opposed to just changing its
-   * expiry.
+   * A touch repeats a value only to change its expiry. This is the newest timestamp among the earlier writes that
+   * really set that value, whose dots are in the field `repeats`.
    */
   readonly stamp: Stamp;
 }
@@ -109,7 +109,10 @@ export function valueStamp({ touch, stamp }: Sibling): Stamp {
   return touch === undefined ? stamp : touch.stamp;
 }
 
-/** The order of last-write-wins: by the value's stamp, then by the version's own, then by dot. */
+/**
+ * The order of last-write-wins: by when the value was set, then by the version's own timestamp, then by dot. The first
+ * two differ only for a touch, which repeats an older value to change its expiry.
+ */
 export function compareStamps(a: Sibling, b: Sibling): number {
   return compareNumbers(valueStamp(a), valueStamp(b)) || compareNumbers(a.stamp, b.stamp) || compareDots(a.dot, b.dot);
 }

@@ -13,7 +13,11 @@ const ASCII_MAX = 64;
 const CACHE_SLOTS = 64;
 const cached: (string | undefined)[] = new Array<string | undefined>(CACHE_SLOTS).fill(undefined);
 
-/** @throws MalformedError */
+/**
+ * Reads one short text of an encoded state, such as a node's name or a content type, preceded by its length.
+ *
+ * @throws MalformedError if the text is cut off, or is not valid UTF-8.
+ */
 export function decodeText(reader: Reader): string {
   const from = reader.skipBlob();
   const { bytes, offset: end } = reader;

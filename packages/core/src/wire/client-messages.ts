@@ -141,8 +141,10 @@ const rareMessages = declared({
     ...fields({
       bucket: string,
       /**
-       * Set if the request names no bucket, the client's token covers a single name, and a DynamoDB table has that
-       * name. It is then the bucket with that table's items. This is never sent: the node fills it in.
+       * A request that names no bucket lists the only one that the client's access token allows, if there is just one.
+       * The name in the token may also mean a DynamoDB table. If such a table exists, this is the internal bucket with
+       * its items, whose conflicts are listed unless an ordinary bucket has that name. It is never sent: the node fills
+       * it in.
        */
       tableBucket: unsent<string>(),
       limit: uvarint,
@@ -216,8 +218,8 @@ export interface ClientPuts {
   /** The client's name, to be stored with each version; empty if it has none. */
   readonly writer: string;
   /**
-   * Whether the response must contain a {@link PutReceipt}, with the causal context, for each stored value. An import
-   * does not need them, and each one costs a keyed hash.
+   * Whether the response must contain the causal context of each stored value, in a {@link PutReceipt} (which is not a
+   * deduplication record). An import does not need the contexts, and signing each one costs a keyed hash.
    */
   readonly withReceipts: boolean;
   readonly entries: readonly PutEntry[];
@@ -246,7 +248,10 @@ export interface PutReceipt {
 export interface ClientPutsSaid {
   readonly kind: "client-puts-said";
   readonly results: readonly PutResult[];
-  /** One receipt for each `stored` result, in the same order. Empty unless the request set `withReceipts`. */
+  /**
+   * For each `stored` result, in the same order: the value's causal context, and how many replicas had to store it.
+   * These are for the client, and are not deduplication records. Empty unless the request set `withReceipts`.
+   */
   readonly receipts: readonly PutReceipt[];
 }
 

@@ -26,8 +26,9 @@ export const cutMessages = declared({
     }),
   }),
   /**
-   * Confirms that the member has performed a step of a cluster-wide snapshot. Both lists are empty, except in the
-   * response to the step `end`.
+   * Confirms that the member has performed a step of a cluster-wide snapshot. The response to the last step, `end`,
+   * also says which nodes the member heard from just before it took its snapshot (`heard`), and which members it knew
+   * then (`members`). For the other steps, these two lists are empty.
    */
   "cut-reply": reply({
     number: 211,

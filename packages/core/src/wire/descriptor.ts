@@ -111,8 +111,9 @@ export interface Descriptor<M, T extends Taker = Taker> {
 }
 
 /**
- * The union of the message types in a table of descriptors. With `T`, only the messages that have this {@link Taker}
- * are included.
+ * The union of the message types in a table of descriptors. `T` narrows it to the messages that one kind of code
+ * processes on arrival (see {@link Taker}). For example, `"handler"` selects the requests that a node serves, and
+ * `"caller"` the responses that it waits for.
  */
 export type Described<Table, T extends Taker = Taker> = {
   [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader, protocol: number): infer M }

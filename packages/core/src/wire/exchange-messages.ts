@@ -56,7 +56,8 @@ const branchedNode: Field<BranchedNode> = {
 
 function givenSum(reader: Reader): bigint {
   const sum = reader.u64();
-  // Refuse a sum of 0, which must be left out: each message has only one encoding.
+  // A sum is the hash of a child of a Merkle tree node. The encoder leaves out the children whose sum is 0, so refuse a
+  // 0 that was sent: each message has only one valid encoding.
   if (sum === 0n) throw new MalformedError("a sum of 0 that is announced");
   return sum;
 }

@@ -63,8 +63,9 @@ const roles = ["member", "joiner", "client"] as const;
 const SOUGHT = "\n";
 export const CHALLENGE_BYTES = 16;
 /**
- * In an encoded greeting, the field `marks` comes after the optional challenge. If a greeting has `marks` but no
- * challenge, this is written as the challenge's length, so that the decoder can tell the two apart.
+ * An encoded greeting may end with two optional fields: a challenge, and then `marks`, which tell what the sender knows
+ * about the members' past starts. If a greeting has `marks` but no challenge, this is written as the challenge's
+ * length, so that the decoder does not take the marks for a challenge.
  */
 const NO_CHALLENGE = 0;
 

@@ -64,7 +64,8 @@ export interface Host {
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
   /**
    * Called when a member of another cluster connects, and expects one of its own members at this address. The
-   * connection is refused in any case, but this may return a reason to send in place of the usual one.
+   * connection is refused in any case, normally with a text that just names the two clusters' IDs. This may return a
+   * more helpful text to send to that member instead.
    */
   sought?(hello: Hello, certified?: Certified): string | undefined;
   /**
@@ -91,7 +92,10 @@ export class Handshake {
    * `challenged`.
    */
   next: Hello | Proof | undefined;
-  /** This side's greeting, if it has opened the connection or asked for a proof. */
+  /**
+   * This side's greeting, kept because a proof of identity is computed or checked against it. It is undefined on the
+   * accepting side of a connection if that side asks for no proof.
+   */
   #own: Hello | undefined;
   /** The other side's greeting, while this side is waiting for the proof of its identity. */
   #unproven: Hello | undefined;

@@ -1,7 +1,8 @@
 /**
- * Extra data of a document write that arrived over HTTP. It travels in the field `DocumentWrite.read`, which otherwise
- * holds the state that the writer has read (decision 106). These bytes do not decode as a state, so members of earlier
- * releases forward them and otherwise ignore them.
+ * What a document write over HTTP tells the key's owner in addition: the JSON from which its writer started, and
+ * whether it may be a retry. That travels in the field `DocumentWrite.read`, which otherwise holds the state that the
+ * writer has read (decision 106). These bytes do not decode as a state, so members of earlier releases forward them and
+ * otherwise ignore them.
  */
 
 export interface HttpEdit {
@@ -11,9 +12,10 @@ export interface HttpEdit {
    */
   readonly base: Uint8Array | undefined;
   /**
-   * Set for an update of a document over HTTP, for which the key's owner must itself find out whether an earlier
-   * attempt may still take effect. `first` means that the HTTP caller says this is its first attempt. `unknown` means
-   * that the caller does not count its attempts, so this one may be a retry.
+   * Set for an update of a document over HTTP. The client library tells the key's owner whether an earlier attempt may
+   * still take effect, but an HTTP caller cannot, so the owner must find that out from the other owners. `first` means
+   * that the HTTP caller says this is its first attempt. `unknown` means that the caller does not count its attempts,
+   * so this one may be a retry.
    */
   readonly attempt: "first" | "unknown" | undefined;
 }
@@ -22,8 +24,12 @@ const MARK = 0xfe;
 const ATTEMPTS = [undefined, "first", "unknown"] as const;
 
 /**
- * Encodes the byte `MARK`, the index of `attempt` in `ATTEMPTS`, and then `base` up to the end. A missing `base` needs
- * no flag, because JSON is never empty. Returns undefined if there is nothing to send.
+ * Encodes what a document write over HTTP tells the key's owner in addition: whether it may be a retry (`attempt`), and
+ * the JSON from which its writer started (`base`). The result goes into the field `DocumentWrite.read`, and is
+ * undefined if there is nothing to send.
+ *
+ * The bytes are `MARK`, the index of `attempt` in `ATTEMPTS`, and then `base` up to the end. A missing `base` needs no
+ * flag, because JSON is never empty.
  */
 export function encodeHttpEdit({ base, attempt }: HttpEdit): Uint8Array | undefined {
   if (base === undefined && attempt === undefined) return undefined;
@@ -35,8 +41,9 @@ export function encodeHttpEdit({ base, attempt }: HttpEdit): Uint8Array | undefi
 }
 
 /**
- * Decodes the `HttpEdit` in the `read` field of a document write. Returns undefined if the field holds anything else,
- * such as a state.
+ * The field `read` of a document write normally holds the state that its writer has read. A caller over HTTP has no
+ * such state, so the field is reused for an `HttpEdit`: the JSON from which that writer started, and whether the write
+ * may be a retry. This decodes it, and returns undefined if the field holds anything else.
  */
 export function httpEditIn(read: Uint8Array | undefined): HttpEdit | undefined {
   if (read?.[0] !== MARK) return undefined;

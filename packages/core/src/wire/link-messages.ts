@@ -25,7 +25,10 @@ export type OfLink = Pick<AskFeed, keyof typeof ofLink>;
 const feedPage = fields({
   entries: list(fields({ number: feedNumber, id: blob, digest: u64, bytes: u32 }), batchKeysMax),
   hasMore: flag,
-  /** How many keys of the bucket the member has. Set only if `hasMore` is true, to estimate how many are left. */
+  /**
+   * In a page of a bucket's change feed: how many keys of the bucket the member has. It is set only if the feed has
+   * further pages (`hasMore`), to estimate how many keys remain to be replicated to the other site.
+   */
   keys: u32,
 });
 export type FeedPage = ValueOf<typeof feedPage>;
@@ -39,7 +42,10 @@ const shownCopy = fields({
   /** The digest of the state. It and `bytes`, the state's size, are 0 if the member has no record of the key. */
   digest: u64,
   bytes: u32,
-  /** The encoded state. Empty if the requester already has it, or if it did not fit into the response. */
+  /**
+   * The responding member's encoded state of one key, for the member that is replicating that key to another site.
+   * Empty if that member already has the same state, or if it did not fit into the response.
+   */
   body: blob,
 });
 export type ShownCopy = ValueOf<typeof shownCopy>;

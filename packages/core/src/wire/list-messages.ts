@@ -44,8 +44,9 @@ const conflictEntry = fields({
   /** When the conflict began, that is when the second oldest version was written: milliseconds since the epoch. */
   sinceMs: uvarint,
   /**
-   * `content` and `reason` classify the conflict, with the words from versions/reading/conflict.ts. A receiver treats
-   * an unknown `content` as `mixed`, and an unknown `reason` as `unknown`.
+   * `content` is the kind of the conflicting values, such as `json` or `image`. `reason` says how the conflict arose,
+   * such as `no-read` if a writer had read nothing. The possible words are in versions/reading/conflict.ts. A receiver
+   * treats an unknown `content` as `mixed`, and an unknown `reason` as `unknown`.
    */
   content: string,
   reason: string,
@@ -109,7 +110,10 @@ export const listMessages = declared({
       /** The bucket whose conflicts to list, or empty for all buckets. */
       bucket: string,
       order: oneOf(conflictOrders),
-      /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
+      /**
+       * A list of conflicts normally has the keys with several values. This says whether it also has the keys with only
+       * one value, which was written concurrently with a delete.
+       */
       deletes: flag,
       /** The list includes only conflicts that began at this time or earlier, in milliseconds since the epoch. */
       untilMs: uvarint,

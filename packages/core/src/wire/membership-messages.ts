@@ -19,9 +19,11 @@ import {
 
 /** A member's clocks, sent with each gossip message: milliseconds since the epoch. */
 const clocks = fields({
-  /** The wall clock of the member's machine. */
+  /** The wall clock of the machine that sends this gossip message. */
   wallMs: uvarint,
-  /** The time that the cluster agrees on, as far as this member knows; 0 if it doesn't. */
+  /**
+   * The time that the cluster agrees on, as far as the sender of this gossip message knows, or 0 if it does not know.
+   */
   clusterMs: uvarint,
 });
 export type ClockSaid = ValueOf<typeof clocks>;

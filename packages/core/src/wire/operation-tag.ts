@@ -58,8 +58,8 @@ export function operationTagOf(
 }
 
 /**
- * An 8-byte hash of a write's tag. A counter stores it with the write's increments, so that a retry does not apply them
- * twice.
+ * An 8-byte hash of a write's idempotency key (`id`) and of the fingerprint of what it does (`check`). A counter in a
+ * value stores this short receipt with the write's increments, so that a retry does not apply them twice.
  */
 export function receiptOf(primitives: Primitives, { id, check }: Pick<OperationTag, "id" | "check">): Uint8Array {
   const writer = new Writer(primitives.text, 8);

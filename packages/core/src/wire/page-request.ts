@@ -1,6 +1,6 @@
 /**
- * The fields of a client's request for a page of a bucket. The requests for keys, for states and for entries all have
- * these fields.
+ * The fields of a client's request for a page of a bucket. Three requests have these fields: for the keys alone, for
+ * the keys with their encoded states (an export), and for the keys with their values.
  */
 import { fields, string, uvarint } from "./fields.js";
 

@@ -35,8 +35,8 @@ export interface OperationTag {
    */
   readonly ageMs?: number | undefined;
   /**
-   * A second tag for the same write. Release 0.2 derives tags differently, so a retry that spans the upgrade from 0.2
-   * must be looked up under both. Only a node sets this, never a client.
+   * A second operation id and check for the same write. Release 0.2 derives these from a request in another way, so a
+   * retry that spans the upgrade from 0.2 must be looked up under both. Only a node sets this, never a client.
    */
   readonly alias?: Pick<OperationTag, "id" | "check"> | undefined;
 }
@@ -48,12 +48,13 @@ export interface OperationTag {
 export const NO_CHANGES = new Uint8Array();
 
 /**
- * A write of a document may include the state that its client has read, in `DocumentWrite.read`. To save bandwidth, the
- * client sends these bytes there instead. They mean that it has that state, and will send it if the owner needs it and
- * fails the write with `not-found`.
+ * A placeholder for `DocumentWrite.read`, the state that the client of a document write has read. The owner compares
+ * the new value with that state to find what has changed, but usually has the state itself. So to save bandwidth, the
+ * client sends this placeholder. If the owner does need the state, it fails the write with `not-found`, and the client
+ * sends the write again with the state.
  *
- * They also allow the response to leave the written value out of the key's new state (`PutDone.after`), since the
- * client has that value. These bytes do not decode as a state, so earlier releases ignore them.
+ * The placeholder also allows the response to leave the written value out of the key's new state (`PutDone.after`),
+ * since the client has that value. It does not decode as a state, so earlier releases ignore it.
  */
 export const READ_ON_REQUEST = /* @__PURE__ */ Uint8Array.of(0xff);
 
@@ -83,8 +84,9 @@ export interface DocumentWrite {
    */
   readonly only?: string | undefined;
   /**
-   * True for an update whose client has not awaited anything between its read and this write. So the program cannot
-   * have seen any other write complete after that read, and the owner may skip reading the replicas again.
+   * True for an update whose client has not awaited anything between its read and this write. The owner normally reads
+   * the replicas again, so that an update does not miss a write which its program knows to be complete. Without
+   * awaiting anything, the program cannot have learned of such a write since its own read, so the owner may skip that.
    */
   readonly isImmediate?: boolean | undefined;
   /**
@@ -112,7 +114,9 @@ export interface DocumentWrite {
 }
 
 /**
- * Why the owner did not apply an update that reused an earlier read (`isRemembered`).
+ * An update of a document normally reads the key first. A client of release 0.3 may instead start from the value that
+ * an earlier request returned (`isRemembered`), which may be outdated. This says why the owner did not apply such an
+ * update.
  * - `stale`: no attempt has taken effect, and none will. The client runs its change again, on the state in the
  *   response.
  * - `unconfirmed`: an earlier attempt may still take effect. The client retries the same write, as an ordinary update
@@ -226,9 +230,10 @@ const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
 /**
- * A document write's later fields are encoded in the place of the put's change record, behind the prefix
- * `DOCUMENT_FIELDS`. This prefix replaces that one if the value among them is `DocumentWrite.start` instead of
- * `DocumentWrite.initial`. A flag could not say that: release 0.4 would reject an unknown flag, whereas it forwards
+ * A document write may carry one JSON value besides its new one, encoded in the place of the put's change record. After
+ * the prefix `DOCUMENT_FIELDS`, that value is `DocumentWrite.initial`, the value to begin with if the key has none.
+ * After this prefix it is `DocumentWrite.start`, which tells how a client's schema changed the stored value before the
+ * program saw it. A flag could not make that distinction: release 0.4 would reject an unknown flag, whereas it forwards
  * bytes with an unknown prefix.
  */
 const FIELDS_WITH_START = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
@@ -259,8 +264,9 @@ export interface PutDone {
   /** After a write of a document: the key as a read at its coordinator would show it. */
   readonly after?: Got | undefined;
   /**
-   * Set if the owner did not apply an update whose client had skipped the read (`DocumentWrite.isRemembered`), and says
-   * why. Nothing was written, and `context` is empty.
+   * A client of release 0.3 may update a document without reading it first, starting from the value that an earlier
+   * request returned (`DocumentWrite.isRemembered`). This is set if the owner did not apply such an update, for example
+   * because that value was outdated, and says why. Nothing was written, and `context` is empty.
    */
   readonly declined?: Declined | undefined;
   readonly needed: number;
@@ -461,10 +467,13 @@ function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Ar
 }
 
 /**
- * Whether this write is an update of a document that had no value, so that it began from the client's `initial` value.
- * That matters for the encoding. Such an update has read no version, so it never uses the field `only`, the dot of a
- * single sibling to change. Its field `start` is therefore sent in the place of `only`. Earlier releases ignore a text
- * there that is not a dot, but would reject an additional field.
+ * Whether this write is an update of a document that had no value, so that it began from `initial`, the default that
+ * the program has given.
+ *
+ * Such an update may also have to send `start`, which tells how the client's schema changed that default before the
+ * program saw it. Earlier releases would reject an additional field. So `start` is sent in the place of `only`, the dot
+ * of a single sibling to change, which an update that found no version never uses. Earlier releases ignore an `only`
+ * that is not a dot.
  */
 function isUpdateOfInitial(action: DocumentAction, initial: Uint8Array | undefined): boolean {
   return action === "update" && initial !== undefined;
@@ -492,13 +501,13 @@ export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array
 }
 
 /**
- * Whether the document write builds on its client's merge of the siblings, and that client merges by this release's
- * rules.
+ * Whether the document write builds on its client's merge of the siblings, and that client merges by the current rules,
+ * and not by those of release 0.5 or earlier.
  *
- * On the wire, two things together say so: `MERGE_MARK`, which stands for a client of release 0.5 or later, and the
- * put's flag `replacesOwn`, which has no other meaning for a document. A new marker in place of `MERGE_MARK` would not
- * work, because a member of release 0.5 would then take the writer for a client of 0.4. Such a member does forward the
- * flag unchanged.
+ * On the wire, two things together say so. One is `MERGE_MARK`, which clients send from release 0.5 on. The other is
+ * the put's flag `replacesOwn`, which has no other meaning for a document, and which a member of 0.5 forwards
+ * unchanged. A new marker in place of `MERGE_MARK` would not work: a member of 0.5 takes a write without `MERGE_MARK`
+ * for one from a client of 0.4.
  */
 export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolean {
   return olderRelease === undefined && followsMerge(action);
@@ -508,9 +517,13 @@ type LaterFields = Pick<DocumentWrite, "initial" | "start" | "isImmediate">;
 
 /**
  * Encodes the fields of a document write that were added after release 0.3. They are sent in the place of the put's
- * change record (`changes`), which a document write does not use. The bytes are a prefix, a byte of flags (whether a
- * value follows, and `isImmediate`), and then the value `initial` or `start` up to the end. Their presence also tells
- * the owner that the client has release 0.4 or later.
+ * change record (`changes`), which a document write does not use. Their presence also tells the owner that the client
+ * has release 0.4 or later. The bytes are:
+ *
+ * 1. A prefix, `DOCUMENT_FIELDS` or `FIELDS_WITH_START`, which says which value comes last.
+ * 2. A byte of flags: whether a value follows, and whether the write came directly after its read (`isImmediate`).
+ * 3. Up to the end, either the default for a key without a value (`initial`), or the stored value together with the
+ *    form in which the client's schema showed it (`start`).
  */
 export function laterFieldsOf(document: DocumentWrite): Uint8Array | undefined {
   const { action, initial, start, isImmediate, olderRelease } = document;
@@ -577,8 +590,8 @@ function readVersions(reader: Reader): string[] {
 }
 
 /**
- * Writes an operation tag. Its `id` must have 16 bytes, because no length is written, and another size would shift all
- * later fields.
+ * Writes what identifies a write across its retries: its idempotency key (`id`), and the fingerprint of what it does
+ * (`check`). The `id` must have 16 bytes, because no length is written, and another size would shift all later fields.
  */
 export function writeOperation(writer: Writer, operation: OperationTag): void {
   assert(operation.id.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");

@@ -199,12 +199,14 @@ export interface CandidatesSaid {
   readonly positions: readonly Uint8Array[];
   readonly more: boolean;
   /**
-   * The request may name a `group`: all keys whose hashes begin with the same 16 bits. This is evidence that the
-   * member's index entries for those keys can be trusted. It is present only if the member may vote in consensus for
-   * their partition, in the assignment with this `epoch`, and all returned entries belong to records that are on disk.
+   * A strongly consistent index query must not miss any matching item. So its request names a `group`, all keys whose
+   * hashes begin with the same 16 bits, and the requester uses only responses that have this field.
    *
-   * `sum` is the hash of those keys in the member's Merkle tree, by which the requester compares the owners. It is
-   * undefined if one of them changed during the read.
+   * The field is present only if the member may vote in consensus for those keys' partition, which means that it has
+   * lost no write that it voted for. The records behind its index must also be on disk, so that they cannot be rolled
+   * back. `epoch` is that of its assignment. `sum` is the hash of those keys in its Merkle tree, by which the requester
+   * sees whether a majority of the owners has identical records. `sum` is undefined if one of the keys changed during
+   * the read.
    */
   readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
 }

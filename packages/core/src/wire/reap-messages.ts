@@ -36,7 +36,10 @@ const quiescenceScope = fields({
    * the receiver see whether both know of the same departures.
    */
   departures: uvarint,
-  /** The partitions to check, each with the epoch of the assignment that the sender knows. */
+  /**
+   * The partitions whose tombstones the sender wants to remove, and for which it must therefore know that no older
+   * state is in flight. Each comes with the epoch of the assignment that the sender knows.
+   */
   partitions: list(fields({ partition: u16, epoch: uvarint })),
 });
 export type QuiescenceScope = ValueOf<typeof quiescenceScope>;
@@ -110,8 +113,11 @@ export const reapMessages = declared({
   }),
   /**
    * The response to `quiescence`, by which a member that wants to reap tombstones waits for states in flight. The
-   * responding member groups its requests in flight into numbered periods (`epoch`). This names the period that was
-   * asked about or has just begun, and says in `isDrained` whether all requests from it have finished.
+   * responding member groups its requests in flight into numbered periods, and `boot` and `epoch` name one of them.
+   * `isDrained` says whether all requests from that period have finished.
+   *
+   * It is normally the period that the request named. If the request named none, or one from before the member's
+   * restart, the member ends its current period and names that one, so that the requester can ask about it.
    */
   "quiescence-said": reply({
     number: 73,
@@ -120,7 +126,10 @@ export const reapMessages = declared({
       boot: uvarint,
       epoch: uvarint,
       isDrained: flag,
-      /** What the member is still waiting for, as a text for operators. Empty if `isDrained` is true. */
+      /**
+       * Before tombstones are removed, each member must confirm that it has no older state in flight (`isDrained`). If
+       * the responding member cannot confirm that yet, this says why, as a text for operators. Otherwise it is empty.
+       */
       waitsFor: string,
       /**
        * For each partition whose tombstones the requester wants to reap, what this member knows about copies of that

@@ -44,7 +44,10 @@ export type ExcerptPage = ValueOf<typeof page>;
 const excerpt = fields({
   pages: list(page),
   horizons: list(horizon, receiptKinds.length),
-  /** The number of the last journal page in this part. The request for the next part asks for the pages after it. */
+  /**
+   * A partition's journal of receipts is copied between members in several messages. This is the number of the last
+   * journal page in this message. The request for the next one asks for the pages after it.
+   */
   last: uvarint,
   more: flag,
 });
@@ -80,8 +83,8 @@ export const receiptMessages = declared({
       ids: list(blob, IDS_MAX),
       /**
        * Set if the key is a register whose bucket was deleted: the timestamp of that deletion. Only members of release
-       * 0.4 send it. The receiver then leaves the key's state out of its search if that state was written after the
-       * deletion, so that each receipt in the response is final.
+       * 0.4 send it. If the key's state was written after the deletion, the receiver then ignores the receipts in that
+       * state, and searches only its journal.
        */
       deletedAt: trailing(deletion),
     }),

@@ -1,12 +1,12 @@
 /**
- * The reasons for refusing a connection. Released members and clients send a reason only as text, so its first words
- * are part of the protocol. Only this file interprets those words. All other code uses the `RefusalKind` that it
- * derives.
+ * The reasons for refusing a connection. Members and clients of published releases send a reason only as text, so its
+ * first words are part of the protocol. Only this file interprets those words. All other code uses the `RefusalKind`
+ * that it derives.
  */
 
 /**
- * The category of a refused connection. `other` means that the text has no known meaning, and that a later attempt may
- * succeed.
+ * A node that refuses a connection sends its reason as a text, and this is the category that follows from the text's
+ * first words. `other` means that they have no known meaning, and that a later attempt may succeed.
  */
 export type RefusalKind = keyof typeof refusalWords | "other";
 
@@ -25,7 +25,10 @@ export const UNPROVEN = "unproven: ";
  * listed before it.
  */
 export const refusalWords = {
-  /** The node has connected to itself. This is no evidence that any other process exists. */
+  /**
+   * The node has connected to itself, because the address that it dialled leads back to it. Unlike `copied`, this does
+   * not mean that a second process runs with the node's identity.
+   */
   "own-process": "itself: this address leads back to the node that dialled it",
   "foreign-cluster": "cluster ",
   distrusted: "unauthorized: TLS refuses the certificate",
@@ -43,8 +46,9 @@ export const refusalWords = {
 } as const;
 
 export function refusalKindOf(text: string): RefusalKind {
-  // The reason for a refusal normally counts only if its sender has proven to be a member. A rejected TLS certificate
-  // is the exception. This node only logs that reason, so it is safe to accept from any process.
+  // The reason for refusing a connection is normally classified as `other` unless its sender has proven to be a member,
+  // so that a stranger cannot make this node act on it. A rejected TLS certificate is the exception. This node only
+  // logs that reason, so it is safe to accept from any process.
   if (text.startsWith(UNPROVEN + refusalWords.distrusted)) return "distrusted";
   const kinds = Object.keys(refusalWords) as (keyof typeof refusalWords)[];
   return kinds.find((kind) => text.startsWith(refusalWords[kind])) ?? "other";

@@ -157,7 +157,10 @@ const rareMessages = declared({
     number: 127,
     size: "any",
     ...fields({
-      /** The encoded receipts. Empty if the owner has none that lead up to the requested ballot. */
+      /**
+       * The encoded receipts of a register's past operations, ending with that of the operation with the requested
+       * ballot. Empty if the owner does not have them.
+       */
       receipts: blob,
       /**
        * Identifies the newest of the register's receipts that the owner has discarded, so that older ones may be
@@ -166,7 +169,11 @@ const rareMessages = declared({
       horizon: optional(fields({ ballot, atSeconds: uvarint, agoMs: uvarint })),
     }),
   }),
-  /** Asks for a {@link LongResult}. */
+  /**
+   * Asks an owner for the result of the operation that ran on the register `id` with this `ballot`, so that a retry of
+   * the operation can get the same response. A result is normally part of the operation's receipt, but a long one is
+   * stored separately ({@link LongResult}).
+   */
   result: request({
     number: 138,
     size: "small",
@@ -174,7 +181,11 @@ const rareMessages = declared({
     ...fields({ id: blob, ballot }),
     check: ({ id }, valid) => valid.id(id),
   }),
-  /** The response to `result`. Its `result` is empty if the owner no longer has it. */
+  /**
+   * The response to `result`: what an earlier operation on a register returned, which the owner has kept in its journal
+   * for a retry of that operation. It is empty if the owner does not have it, for example because the journal has
+   * deleted it as too old.
+   */
   "result-said": reply({ number: 139, size: "any", ...fields({ result: blob }) }),
 });
 

@@ -170,14 +170,16 @@ export const replicaMessages = {
         operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
     }),
     /**
-     * The response to `recall`. `operations` is encoded by versions/past-operation.ts, and is empty if the replica
-     * remembers nothing.
+     * The response to `recall`, which asks a replica whether it has applied the write with a given operation id to a
+     * key. `operations` has the replica's receipts for that write, encoded by versions/past-operation.ts, and is empty
+     * if it has none.
      */
     recalled: reply({ number: 29, size: "list", ...fields({ operations: blob }) }),
     /**
-     * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has. No retry
-     * of such a write can be applied again, so a counter can drop the receipts that it keeps for them. The response is
-     * the same as for `peek`, which reads a member's copy whether or not it is an owner.
+     * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has.
+     * Whichever owner gets a retry of such a write recognizes it, and does not apply it again. So a counter in the
+     * value can drop the receipts by which it would count two applications of that write once. The response is the same
+     * as for `peek`, which reads a member's copy whether or not it is an owner.
      */
     settle: request({
       number: 113,

@@ -1,6 +1,6 @@
 /**
- * Messages by which a member collects the other members' parts of a cluster-wide report: the risk report, or a report
- * of their APIs.
+ * Messages by which a member collects the other members' parts of a cluster-wide report. That is either the risk
+ * report, or a report in JSON that is asked for by its name, such as an API's statistics on its clients' requests.
  */
 import { faultKinds } from "../base/failure.js";
 import { withSort, writeSort } from "./codec-parts.js";
@@ -94,7 +94,10 @@ export const reportMessages = declared({
    * that report.
    */
   report: request({ number: 78, size: "small", carries: "no-state", ...fields({ topic: string }) }),
-  /** The response to `report`. `json` is empty if the member's APIs have no report on that topic. */
+  /**
+   * The response to `report`, which asks a member for one of its reports by name, such as statistics on its clients'
+   * requests. `json` is empty if the member has no report with that name.
+   */
   "report-said": reply({ number: 79, size: "any", ...fields({ json: string }) }),
 });
 

@@ -53,8 +53,9 @@ export const ringMessages = declared({
        */
       begin: list(u16),
       /**
-       * The proposed next assignments for some of the partitions in `records`. The receiver stores them as proposals,
-       * provided that its membership log has the same version as `ring`.
+       * The proposed next assignments for some of the partitions whose current assignments this message carries (in
+       * `records`). The receiver stores them as proposals, provided that its membership log has the same version as the
+       * sender's (in `ring`).
        */
       proposed: proposals,
     }),

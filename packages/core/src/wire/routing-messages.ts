@@ -11,8 +11,10 @@ import { fields, flag, list, string, trailing, u32, uvarint, type ValueOf } from
  */
 const moment = fields({
   /**
-   * The member's monotonic clock when it asked a client to repeat a request (`send-again`). It is 0 if the member only
-   * needs to know that the request was sent after a bucket's deletion, and not how long ago.
+   * A request may have been delayed for so long that its client has given up. Where running it would do harm, a member
+   * asks the client to repeat it (`send-again`). For a change or deletion of a bucket, this is the member's monotonic
+   * clock at that time, from which the repeated request's timeout counts. It is 0 for a write that may have been sent
+   * before its bucket was deleted, where the repetition alone proves that the write is newer.
    */
   atMs: uvarint,
   deletionsHeard: uvarint,

@@ -32,8 +32,8 @@ export type TickMark = ValueOf<typeof tickMark>;
 export type Tick = Omit<TickMark, "signature">;
 
 /**
- * A member stores the latest signed tick (progress counter) of another member for at most this many of that member's
- * starts.
+ * A member stores one signed tick (progress counter) for each of another member's most recent starts: the latest tick
+ * of that start. This is the most starts for which it keeps one.
  */
 export const TICK_MARKS_MAX = 4;
 
@@ -45,8 +45,8 @@ export const greetingMarks = fields({
   /**
    * Set by the member that accepted the connection, if the greeting of the member that opened it shows that a data
    * directory was copied.
-   * - `knows-copy`: the opener knows of a start of the accepting member that this member does not remember. So that
-   *   start was made from another copy of the accepting member's data directory.
+   * - `knows-copy`: the opener knows of a start of the accepting member, which the accepting member itself does not
+   *   remember. So that start was made from another copy of the accepting member's data directory.
    * - `second-process`: another process with the opener's instance id is already connected.
    */
   finding: oneOf(["none", "knows-copy", "second-process"] as const),

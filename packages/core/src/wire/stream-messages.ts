@@ -35,7 +35,7 @@ export const streamMessages = declared({
       /**
        * Whether the changes were appended to the shard of the table's change stream. If false, nothing was appended,
        * because the appending member cannot rule out that they are there already. The requester must first look for
-       * them in the shard's pages up to `length`.
+       * them in the shard's pages, up to the number of pages that this response gives in `length`.
        */
       isDone: flag,
       /** A lower bound of how many pages of changes this shard of the table's change stream has. */

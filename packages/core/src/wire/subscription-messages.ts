@@ -28,13 +28,13 @@ export type TopicWish = ValueOf<typeof topicWish>;
 
 const topicReach = fields({
   /**
-   * A member numbers its notices that a key has changed. After this response, the subscriber has all of them about a
-   * newly watched key or prefix that have a number above this one.
+   * A member numbers its change notifications. The request has subscribed to a further key or prefix. With this
+   * response, the subscriber has every notification for that key or prefix whose number is above this one.
    */
   from: uvarint,
   /**
-   * True if the member no longer has any earlier notices of changes to this watched key or prefix, with a number up to
-   * `from`. Asking for them is then useless.
+   * A response to a subscription may include past change notifications for a newly watched key or prefix: those
+   * numbered above `from`. This is true if the member has dropped all older ones, so that asking for more is useless.
    */
   isFloor: flag,
 });
@@ -85,15 +85,16 @@ export const subscriptionMessages = declared({
       boot: uvarint,
       deletedAt: uvarint,
       /**
-       * A member numbers its notices that a key has changed. With those in this response, the subscriber has all
-       * notices about its watched keys and prefixes up to this number. For the ones that the request has just added,
-       * `reached` says from which number on.
+       * A member numbers its change notifications. With this response, the subscriber has all notifications for its
+       * watched keys and prefixes up to and including this number. For a key or prefix that the request has just added,
+       * it has only those above the number in `reached`.
        */
       upTo: uvarint,
       notices: list(notice),
       /**
-       * For each watched key or prefix that the request added to the subscription, in the same order: from which number
-       * on the subscriber now has all of the member's notices that it has changed.
+       * One entry for each watched key or prefix that the request added to the subscription, in the same order. The
+       * member numbers its change notifications, and the entry gives the number above which the subscriber now has all
+       * notifications for that key or prefix.
        */
       reached: list(topicReach, TOPICS_MAX),
       /**

@@ -28,7 +28,11 @@ export function writeTrace(writer: Writer, trace: Trace): void {
   });
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a request's trace, which tells which replicas were asked and when they responded.
+ *
+ * @throws MalformedError if the bytes are cut off or invalid.
+ */
 export function readTrace(reader: Reader): Trace {
   const coordinator = reader.string();
   const passedOnBy = reader.string();

@@ -91,8 +91,8 @@ export const transactionMessages = {
   transact: /* @__PURE__ */ clientRequest<Transact>({
     number: 140,
     size: "any",
-    // In addition, each operation needs the permissions for its own bucket (`refusalOfTransaction` in
-    // access/rights.ts).
+    // The message itself needs only a valid token. But each operation of the transaction needs the permissions for its
+    // own bucket, which are checked separately (`refusalOfTransaction` in access/rights.ts).
     needs: "credential",
     write(writer, { operations, idempotencyKey, writer: name, reservation }) {
       writeList(writer, operations, (operation) => writeOperation(writer, operation));

@@ -16,7 +16,10 @@ export const transferMessages = declared({
     number: 56,
     size: "list",
     ...fields({
-      /** There are more entries after the last hash. */
+      /**
+       * A member that copies a partition first fetches the hashes and digests of its keys, page by page. This says
+       * whether there are further keys after this page.
+       */
       more: flag,
       /** The number of keys in the whole partition, as far as they have been counted. */
       total: uvarint,
@@ -77,8 +80,9 @@ export const transferMessages = declared({
       valid.count(records.length, "verifyRecordsMax") ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),
   }),
   /**
-   * For each record of the `verify` request, in the same order: whether the owner has it on disk. The list is empty if
-   * the owner's disk has refused a write meanwhile.
+   * The response to `verify`, by which a member asks an owner whether it has certain states on disk, before it deletes
+   * its own copies of them. It has one flag for each state, in the same order. The list is empty if the owner's disk
+   * refused a write while the owner was checking, which may have rolled those states back.
    */
   "verify-reply": reply({ number: 221, size: "list", ...fields({ held: list(flag) }) }),
   /** Asks how much data a member holds of each partition, to forecast what a change of the membership would transfer. */

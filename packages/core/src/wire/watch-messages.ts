@@ -30,7 +30,7 @@ export const notice = joined(
     /** A sequence number that grows with each change notice of the member. It starts again when the member restarts. */
     number: uvarint,
     id: blob,
-    /** The size of the key's state at the member. */
+    /** In a change notification: the size of the changed key's state, at the member that sends the notification. */
     bytes: uvarint,
   }),
   packed({
@@ -88,8 +88,8 @@ export const watchMessages = declared({
        */
       deletedAt: uvarint,
       /**
-       * A member numbers its notices that a key has changed. The list `notices` has all of those for the watched bucket
-       * with a number above `after`, up to `upTo`.
+       * A member numbers its change notifications. The list `notices` has the watched bucket's notifications with
+       * numbers above `after`, up to and including `upTo`.
        */
       after: uvarint,
       upTo: uvarint,

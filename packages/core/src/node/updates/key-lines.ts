@@ -1,12 +1,16 @@
 /**
  * Queues for requests that read a key in order to write it: transactions (I491) and clients' updates (I385). They run
- * one at a time, the oldest first. If all ran at once, all but one would work in vain, and the unlucky would starve.
+ * one at a time, the oldest first. If all ran at once, all but one would work in vain, and the unlucky would starve. A
+ * queue only delays requests, so no guarantee depends on it.
  *
  * A `Line` is the queue of one key, a `Place` is a request in it, and a `Turn` is the time in which that request may
- * run. A turn that waits for a client times out. While turns end without a write, a line lets more and more requests
- * run together. A line only delays requests, so no guarantee depends on it.
+ * run. An update's turn lasts from its read until its client sends the write. That write may never come, so the turn
+ * times out.
  *
- * A transaction that has lost a race may first *reserve* its keys. Reservations have lines of their own, because their
+ * Requests that write nothing cannot conflict with each other. So while turns end without a write, a queue lets more
+ * and more requests run together.
+ *
+ * A transaction that has lost a race may first *reserve* its keys. Reservations have queues of their own, because their
  * turns last as long as the client's function runs, and other transactions cannot wait that long.
  */
 import { BusyKeys } from "../../base/busy-keys.js";
@@ -71,9 +75,10 @@ export interface Wish {
 
 /**
  * How a request at the head of a key's queue has ended, which decides how many of the waiting requests may run next.
+ * The next requests are expected to behave like this one, and only requests that write can conflict.
  *
- * - `done`: the request has succeeded, so the next ones run one at a time.
- * - `refused`: it has written nothing, so more may run together.
+ * - `done`: the request has succeeded. The next ones probably write too, so they run one at a time.
+ * - `refused`: it has written nothing. The next ones probably will not either, so more of them may run together.
  * - `failed`: it has neither succeeded nor been refused, for example because it timed out. The number stays as it is.
  * - `unreadable`: the key could not be read. All waiting requests run at once, because they are likely to fail too, and
  *   should report that cause instead of a timeout.
@@ -83,8 +88,9 @@ type Ending = "done" | "refused" | "failed" | "unreadable";
 export interface Turn {
   readonly hasWaited: boolean;
   /**
-   * For a request that reserves a transaction's keys for its client's next attempt: whether the client has given that
-   * reservation up since the request began to run.
+   * A client whose transaction has lost a race may *reserve* its keys: it reads them, and stays at the head of their
+   * queues until it sends the transaction again. For such a read, this says whether the reservation has been released
+   * while the read was running, for example because the client has stopped retrying.
    */
   isReleased(): boolean;
   end(ending: Ending): void;
@@ -112,8 +118,9 @@ interface Line {
   /** How many requests at the head of the queue may run at the same time. */
   width: number;
   /**
-   * When a request of this queue last finished with a decision, or else when the queue was created. It shows whether
-   * the queue is stuck.
+   * When a request of this queue last succeeded or was refused, or else when the queue was created. A request that
+   * failed, as by a timeout or an unreadable key, does not count. If this time is long ago, the queue is stuck, and the
+   * waiting requests run without waiting any longer.
    */
   movedAtMs: number;
 }
@@ -131,8 +138,9 @@ interface Place {
   readonly run: (turn: Outcome<Turn>) => void;
   readonly onEnd?: (() => void) | undefined;
   /**
-   * Set if this queued request is an update that has read its key: the response to that read. When a write replaces the
-   * version in it, the update leaves the queue.
+   * Set if this queued request is a client's update that has read its key: the response to that read. The update leaves
+   * the queue when any write replaces the version in this response. Either that was the update's own write, or the
+   * update can no longer succeed, so the next request need not wait for it.
    */
   got?: Got;
   state: "waiting" | "running" | "ended";
@@ -198,8 +206,9 @@ export class KeyLines {
         place.got = outcome.value;
         const turnMs = Math.max(UPDATE_MS, long?.ms ?? 0);
         this.#lapse(place, turnMs, "refused");
-        // Waiting requests give up queuing, and all run at once, if the queue has not moved for a while. This update
-        // may stay at the head for longer than that, so move the queue's time of last progress into the future.
+        // The waiting requests all run at once if their queue has not moved for a while. But with `long`, the update
+        // that has just read the key has lost a race before, and may stay at the head for longer than that, so that its
+        // client has time to run its function again. So move the queue's time of last progress into the future.
         if (long !== undefined) line.movedAtMs = this.clock.monotonicMs() + Math.max(0, turnMs - KEPT_MS);
       }
       reply(outcome);

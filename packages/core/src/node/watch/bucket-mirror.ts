@@ -13,10 +13,11 @@ export class BucketMirror extends Mirror {
   }
 
   /**
-   * Called for a watcher that needs the member's change notifications above the sequence number `number`. Returns the
-   * number above which this mirror has all of them.
+   * This mirror copies the change notifications of one member, which gives each a sequence number. A watcher calls this
+   * method when it needs all notifications after the one with the given `number`. The result is the sequence number
+   * after which the mirror has them all, and is higher than `number` if some are missing.
    *
-   * A new mirror begins after the member's newest notification. If the watcher needs older ones, and the member still
+   * A new mirror begins after its member's newest notification. If the watcher needs older ones, and the member still
    * has them, the mirror's log is emptied and fetched again from there.
    */
   reach(_topic: number, number: number): number {

@@ -51,8 +51,10 @@ export class Expiries {
   }
 
   /**
-   * Called when a key's new state is on disk, with the `times` at which its values expire. If the scan of expiries has
-   * already passed one of those times, the expiry is reported here.
+   * Called when a key's new state is on disk, with the `times` at which its values expire. Watchers normally learn of
+   * an expiry from `#cursor`, which moves through the bucket's expiry times in the sorted index as they pass. It does
+   * not go back. So if it has already passed one of these times, this method reports that expiry to the watchers
+   * instead.
    */
   stored(id: Uint8Array, times: readonly number[]): void {
     const atMs = times.findLast((each) => this.#cursor?.hasReached(each));

@@ -115,9 +115,10 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Makes this node promptly fetch, from every member, all change notifications that the member has at `moment`,
-   * instead of waiting to be told of them. `moment` is a point in time as counted by `Moments`, which numbers the
-   * events on this node.
+   * Makes this node promptly fetch, from every member, all change notifications that the member has by now, instead of
+   * waiting to be told of them. `moment` stands for now. It is a number from `Moments`, a logical clock on this node
+   * that only tells what happened first. A response includes all that its member had by then if its request was sent
+   * after `moment`.
    */
   hurry(moment: number): void {
     for (const mirror of this.mirrors.values()) mirror.hurry(moment);
@@ -215,9 +216,12 @@ export class Feed implements MirrorListener {
   }
 
   /**
-   * Wakes a group of watchers that wait for change notifications. It is called just before a mirror gains or loses
-   * notifications that concern them. Their cursors are moved now, past the irrelevant notifications only. They then
-   * look for changes from a timer, after the mirror has been updated.
+   * Wakes a group of watchers that wait for change notifications. It is called just before a mirror gets notifications
+   * for their keys, or discards its log in order to fetch it anew.
+   *
+   * All notifications that have arrived while these watchers waited were for other keys. Their cursors are moved past
+   * those now, before the mirror changes. The watchers then look for changes from a timer, after the mirror has been
+   * updated.
    */
   #wake(group: ReadonlySet<Sleeper> | undefined): void {
     if (group === undefined) return;

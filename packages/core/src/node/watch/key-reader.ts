@@ -43,8 +43,9 @@ export interface KeyRead {
   /** The key's current state, as a GET returns it. Undefined if the key cannot be read now. */
   readonly got: Got | undefined;
   /**
-   * The digest of the state that was read, or for a register its `version`. They are compared with change
-   * notifications, to see whether this read already covers them.
+   * The digest of the state that was read. For a register, `version` is set instead. A change notification names a
+   * digest or a version too. If the two are equal, this read already shows the notified change, and the key need not be
+   * read again.
    */
   readonly digest?: bigint | undefined;
   readonly version?: Ballot | undefined;
@@ -56,8 +57,9 @@ export interface KeyRead {
 }
 
 /**
- * How long a read waits for the copy of a member that has reported a change to the key. It need not wait longer,
- * because that copy also reaches the owners in other ways.
+ * When a member reports that a key has changed, the read for watchers also fetches that member's state of the key. This
+ * is how long it waits for that state. It need not wait longer, because replication, hinted handoff or repair also
+ * brings the state to the key's owners, which then report the change themselves.
  */
 const PEEK_MS = 500;
 

@@ -12,8 +12,9 @@ import type { NoReply } from "../rpc/calls.js";
 import { nameOf, NoticeLog, type NamedNotice, type LogMemory } from "./notice-log.js";
 
 /**
- * A counter that gives each event on this node a *moment*: a number that tells which of two events came first. The
- * clock's milliseconds are too coarse for that.
+ * A logical clock for the watches on this node. Each call of `next` returns a higher number, called a *moment*. A
+ * moment is taken when, for example, a request is sent, a notification arrives or a read begins, to tell later which of
+ * them came first. The real clock's milliseconds are too coarse for that.
  */
 export class Moments {
   #last = 0;
@@ -26,7 +27,10 @@ export class Moments {
 export interface Heard extends NamedNotice {
   readonly names: KeyNames;
   readonly mirror: Mirror;
-  /** When the notification reached this node, as a value of its event counter (`Moments`). */
+  /**
+   * When the notification reached this node, by the logical clock `Moments`, whose numbers only tell what happened
+   * first on this node. A read of the key that began later is sure to include the notified change.
+   */
   readonly heardAt: number;
 }
 
@@ -74,8 +78,9 @@ export interface Exchange {
 }
 
 /**
- * How long a member may delay its response to a request for change notifications (a long poll) while nothing changes.
- * It is short, because a response proves only that the mirror has all notifications from before the request was sent.
+ * How long a member may delay its response to a request for change notifications (a long poll) while nothing changes. A
+ * response proves only that the mirror has all notifications from before its request was sent. The wait is short so
+ * that new requests are sent often, and the time up to which the mirror is known to be complete stays recent.
  */
 const WAIT_MS = 2_000;
 const RETRY_MS = 250;
@@ -89,8 +94,9 @@ export abstract class Mirror {
   boot = 0;
   deletedAt = 0;
   /**
-   * The log has every notification for the watched topics that the member had at this moment, a value of this node's
-   * event counter (`Moments`).
+   * The mirror's log has every notification for the watched keys that the mirrored member had created by this time. It
+   * is the time at which this node sent its last request that was answered in full, or 0. It is not in milliseconds,
+   * but a number from `Moments`, a logical clock that only tells what happened first on this node.
    */
   completeAt = 0;
   /**
@@ -136,8 +142,10 @@ export abstract class Mirror {
   protected dropped(_notice: Notice): void {}
 
   /**
-   * Makes the mirror promptly fetch every notification that the member has at `moment`, instead of waiting for a long
-   * poll to end. `completeAt` then exceeds `moment`.
+   * Makes the mirror promptly fetch every notification that the mirrored member has by now, instead of waiting for a
+   * long poll to end. `moment` stands for now: it is a number from `Moments`, a logical clock that only tells what
+   * happened first on this node. The caller can tell that the notifications have arrived when `completeAt`, the time up
+   * to which the mirror lacks none, exceeds `moment`.
    */
   hurry(moment: number): void {
     this.#wantedAt = moment;

@@ -179,8 +179,9 @@ export class LogMemory {
   bytes = 0;
 
   /**
-   * `bytesMax` returns how much memory the logs may use together. It is a function because the limit can change: a
-   * node's mirrors get less while other nodes' subscriptions use part of their budget.
+   * `bytesMax` returns how much memory all logs of change notifications that use this object may take together. It is a
+   * function because the limit can change. A node has one budget for both its mirrors' logs and the subscriptions that
+   * other nodes have at it, so the mirrors get less while there are many subscriptions.
    */
   constructor(readonly bytesMax: () => number) {}
 

@@ -65,9 +65,10 @@ export class OwnChanges {
   readonly #watched = new Map<string, Watched>();
   readonly memory: LogMemory;
   /**
-   * The memory budget for the subscriptions that nodes with watchers have at this member. What those use is taken from
-   * the budget for this node's own mirrors, its copies of other members' notifications. The mirrors can spare it,
-   * because with subscriptions they hold only the notifications for watched keys.
+   * The memory budget for subscriptions, by which nodes that serve watchers ask this node for changes of certain keys.
+   * The memory that subscriptions use is taken from the budget for this node's mirrors, its copies of other members'
+   * notifications. The mirrors can spare it, because with subscriptions they hold only the notifications for watched
+   * keys.
    */
   readonly room: SubscriptionsOptions["room"];
   /**
@@ -108,9 +109,10 @@ export class OwnChanges {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
-    // `about` is undefined if the write leaves a register's version unchanged, and then there is normally nothing to
-    // do. The exception is a write that removes a transaction's intent. A value that expired while the intent was there
-    // could not be deleted then, so its expiry must be checked again.
+    // `about` is what the change notification will say: the new digest or version. It is undefined if the write leaves
+    // a register's version unchanged. Such a write normally needs neither a notification nor a check of its expiry. The
+    // exception is a write that removes a transaction's intent. A value that expired while the intent was there could
+    // not be deleted then, so its expiry must be checked again.
     if (about === undefined && (before === undefined || !hasIntent(before) || hasIntent(body))) return done;
     const ownId = id.slice();
     const notice = about && { ...about, id: ownId, bytes: body.length };
@@ -136,8 +138,8 @@ export class OwnChanges {
     if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
     watched.askedAtMs = environment.clock.monotonicMs();
     // Writes that were awaiting their fsync when this member began to record the bucket's changes get no notification.
-    // So wait for an fsync before responding to a node's first request. That ensures that no watcher starts before
-    // those writes are durable, and then misses them.
+    // A watcher that started before they are durable could miss them. So when a node first asks for this bucket's
+    // notifications, wait for an fsync before responding.
     if (question.kind === "subscribe") {
       const subscribe = (): void => watched.subscriptions.handle(question, node, answer);
       return question.step === "begin" ? storage.apply({}, subscribe) : subscribe();

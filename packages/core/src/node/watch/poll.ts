@@ -9,7 +9,7 @@ import type { Feed, Sleeper } from "./feed.js";
 import { Watcher, type WatchStep, type WatcherOptions } from "./watcher.js";
 
 export interface Page {
-  /** The watcher that gets this page of changes. Its position has already been advanced past them. */
+  /** The watcher that gets this page of changes. Its cursors have already been advanced past them. */
   readonly watcher: Watcher;
   readonly isReset: boolean;
   readonly changes: readonly KeyChange[];

@@ -30,8 +30,9 @@ export interface Position {
    */
   readonly broken: Set<number>;
   /**
-   * The owners that were down when a changed key could not be read from a majority, so that the watcher may have missed
-   * its latest value. When one of them is back, the watcher is reset: its client must list the keys again.
+   * If a changed key cannot be read from a majority of its owners, the watcher may miss the key's latest value. These
+   * are the owners that were down at such a time. One of them may have that value, and would not report it again. So
+   * when one is back, the watcher is reset: its client must list the keys again.
    */
   readonly awaited: Set<number>;
 }
@@ -90,8 +91,9 @@ export class PositionTexts {
   }
 
   /**
-   * Computes the keyed hash that ties a position to this cluster and to the watched keys. The position's text ends with
-   * the first bytes of this hash.
+   * A watcher's *position*, its cursors for all members, is given to the client as a text, which the client passes back
+   * to continue. This computes a keyed hash over the encoded position (`body`), the cluster's ID and the watched keys.
+   * The text ends with the first bytes of this hash, so that a position from another cluster or watch is recognized.
    */
   #hash({ bucket, key, prefix }: WatchScope, body: Uint8Array): Uint8Array {
     const { primitives, identity } = this.environment;

@@ -22,11 +22,14 @@ export interface SharedRead extends Omit<KeyRead, "got"> {
   readonly change: KeyChange | undefined;
   /**
    * The watchers that have already been sent this state of the key, so that they do not get it again when another owner
-   * reports the same change. Each watcher is identified by the unique number that it drew from `Moments` when this node
-   * began to serve it.
+   * reports the same change. Each watcher is identified by a unique number, which it got when this node began to serve
+   * it.
    */
   readonly sentTo: Set<number>;
-  /** When the read began, as a value of this node's event counter (`Moments`). */
+  /**
+   * When the read began, by the logical clock `Moments`, whose numbers only tell what happened first on this node. The
+   * read includes every change whose notification had arrived before then.
+   */
   readonly beganAt: number;
   readonly endedAtMs: number;
 }

@@ -78,8 +78,8 @@ class Subscriber {
   turn = 0;
   askedAtMs = 0;
   /**
-   * Whether the node's subscription has ended. This object is kept for a while afterwards, so that a delayed older
-   * request of that node is rejected, and cannot begin the subscription again.
+   * Whether the subscribing node's subscription at this member has ended. This object is kept for a while afterwards,
+   * so that a delayed older request of the subscribing node is rejected, and cannot begin the subscription again.
    */
   isEnded = true;
   /**

@@ -43,14 +43,16 @@ export class TopicMirror extends Mirror {
    */
   readonly #exhausted = new Set<number>();
   /**
-   * The topics (watched keys and prefixes) that this node wants from the member, but for which the member has not yet
-   * sent or confirmed everything. Each has the sequence number above which its change notifications are wanted.
+   * The topics (watched keys and prefixes) for which the mirrored member has not yet confirmed this node's
+   * subscription, or has not yet sent all past change notifications that a watcher needs. Each has the sequence number
+   * above which its notifications are wanted.
    */
   readonly #wanted = new Map<number, number>();
   /**
-   * The topics (watched keys and prefixes) that this node no longer needs, until the member has confirmed that they are
-   * unsubscribed. Each has the moment (see `Moments`) at which it was given up, which shows whether a given request
-   * already included it.
+   * The topics (watched keys and prefixes) that this node no longer needs. Every request to the mirrored member lists
+   * them for unsubscribing, until one such request gets a response. Each topic has the time at which it was given up,
+   * on this node's logical clock (`Moments`). A response confirms only the topics that were given up before its request
+   * was sent.
    */
   readonly #removed = new Map<number, number>();
   #isSubscribed = false;
@@ -145,9 +147,10 @@ export class TopicMirror extends Mirror {
       }
       if (reply.kind !== "subscribed" || reply.reached.length !== added.length) return "retry";
       this.#take(question, reply);
-      // If topics were just added and more notifications follow, the mirror does not count as complete for any moment.
-      // The member keeps only the newest notification for each key. So an old change to a key of a new topic may be
-      // represented only by a newer notification, in a response that is still to come.
+      // `completeAt` is the time up to which this mirror is known to have all of the member's notifications for the
+      // watched topics. If topics were just added and more notifications follow, there is no such time, so it is reset.
+      // The member keeps only the newest notification for each key. So even an old change to a key of a new topic may
+      // be represented only by a notification in a response that is still to come.
       if (reply.next === "more" && added.length > 0) this.completeAt = 0;
       if (reply.next !== "more" && hasAllTopics) this.completeAt = askedAt;
       return reply.next === "rest" && this.#wanted.size === 0 ? "rest" : "ask";

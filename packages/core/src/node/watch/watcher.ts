@@ -42,11 +42,16 @@ const LOOKS_MAX = 8_192;
 
 export class Watcher {
   readonly topic: number;
-  /** When the watcher came to this node, as a value of the node's event counter (`Moments`). */
+  /**
+   * When this node began to serve the watcher, by the logical clock `Moments`, whose numbers are unique and only tell
+   * what happened first on this node. The watcher uses no cached read that began earlier.
+   */
   readonly #since: number;
   /**
    * A cursor of this watcher may have to skip change notifications that are no longer available, for example after
-   * their member has restarted. This is a moment (see `Moments`) at or after the last time that happened.
+   * their member has restarted. This is when that last happened, as a number from this node's logical clock
+   * (`Moments`). If it has not happened on this node, it is when the watcher came here, since a cursor may have skipped
+   * some at another node before.
    */
   #brokenAt: number;
 
@@ -244,9 +249,11 @@ export class Watcher {
   }
 
   /**
-   * Whether this node has fetched every change notification that any member had at the last time that one of the
-   * watcher's cursors had to skip lost notifications. The other members reported the same writes as the member with the
-   * gap. So once the watcher has processed what this node has, it has missed nothing.
+   * A cursor of this watcher may have skipped notifications that its member has lost. But each write is stored by
+   * several members, and each of them reports it, so the other members' notifications fill the gap.
+   *
+   * This tells whether this node has fetched all notifications that the members had when a cursor last skipped some. If
+   * so, the watcher has missed nothing once it has processed them.
    */
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>

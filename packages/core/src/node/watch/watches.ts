@@ -126,8 +126,9 @@ export class Watches implements WatchApi {
   }
 
   /**
-   * Whether the page is empty, and this node can reach fewer than half of the members. Such a page does not show that
-   * nothing has changed, so the request fails instead, and the client can try a better-connected node.
+   * Whether a watcher's page of changed keys is empty, and this node can reach fewer than half of the members. Such a
+   * page does not show that nothing has changed, so the request fails instead, and the client can try a
+   * better-connected node.
    */
   #isInVain({ isReset, changes }: Page): boolean {
     if (isReset || changes.length > 0) return false;

@@ -61,8 +61,9 @@ export class PlainReceipts {
 
   /** Whether one of the deduplication records equals the encoded record in `bytes` from `from` to `end`. */
   includes(bytes: Uint8Array, from: number, end: number): boolean {
-    // `#has` only tests whether a record begins with these bytes. That is enough, because no encoded deduplication
-    // record is a prefix of another.
+    // `#has` only tests whether one of the state's deduplication records begins with the given range of `bytes`. That
+    // range is a whole encoded deduplication record, and no such record is a prefix of another. So a match means that
+    // the two are equal.
     return this.#has(bytes, from, end);
   }
 
@@ -99,8 +100,9 @@ export class PlainReceipts {
   }
 
   /**
-   * Whether one of the deduplication records begins with the given range of `bytes`. It compares in place, because
-   * creating views would take longer.
+   * Whether one of the deduplication records begins with the range of `bytes` from `from` to `end`. That range holds
+   * either an idempotency key, with which each record begins, or a whole encoded record. It compares byte by byte,
+   * because creating subarrays would take longer.
    */
   #has(bytes: Uint8Array, from: number, end: number): boolean {
     const own = this.#bytes;

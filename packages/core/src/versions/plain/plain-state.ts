@@ -94,10 +94,12 @@ export class PlainState {
   }
 
   /**
-   * Like {@link read}, for a stored state that will be replaced as a whole. This also accepts a state whose single
-   * version has won against a concurrent one, so that the version's clock covers less than the state's vector. Such a
-   * state may be merged with an arriving one. But the fast path may apply a write to it only under last-write-wins, and
-   * must never serve a read from it.
+   * Like {@link read}, for a stored state that will be replaced as a whole. This also accepts a state in which a
+   * concurrent version was dropped, as under last-write-wins, so that the remaining version's clock covers less than
+   * the state's vector.
+   *
+   * The fast path may merge such a state with an arriving one, and may apply a write to it under last-write-wins. It
+   * must leave other writes, and all reads, to the general path.
    */
   readToReplace(bytes: Uint8Array): boolean {
     return this.#read(bytes, PLAIN_FLAGS | flag.OWN_CLOCK);
@@ -215,8 +217,9 @@ export class PlainState {
     const place = this.#vector.placeOf(instance, lifetime);
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
-    // The fast path requires the new version's timestamp to exceed the old version's. If it does not, as when the
-    // old version already has the largest possible timestamp, write.ts handles the write instead.
+    // The fast path simply puts the new version in the place of the old one, which is right in every kind of bucket
+    // only if the new timestamp is later. If it is not, as when the old version already has the largest possible
+    // timestamp, the general path (versions/write.ts) handles the write instead.
     const isNewest = stamp > this.stamp && (write.touch?.stamp ?? stamp) >= this.#valueStamp;
     if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return undefined;
     const start = into.length;

@@ -11,7 +11,9 @@ import { JSON_TYPES, looksLikeJson, mediaTypeOf, TEXTUAL, UNSPECIFIC } from "../
 import { compareAge, type Sibling } from "../sibling.js";
 import { orderVectors, VersionVector } from "../version-vector.js";
 
-/** `mixed`: the versions are of different kinds. */
+/**
+ * The kinds of content that the conflicting values of a key can have. `mixed` means that they are not all of one kind.
+ */
 export const contentKinds = ["json", "text", "image", "binary", "mixed"] as const;
 export type ContentKind = (typeof contentKinds)[number];
 
@@ -47,7 +49,10 @@ export interface Base {
   readonly versions: readonly number[];
   /** The groups whose writers had seen strictly less than this group's, as indexes into {@link ConflictStory.bases}. */
   readonly after: readonly number[];
-  /** Whether the writers of this group had seen no earlier write. */
+  /**
+   * A `Base` groups the concurrent versions of a key whose writers had all seen the same earlier writes. This says
+   * whether those writers had seen no earlier write at all.
+   */
   readonly blind: boolean;
 }
 
@@ -67,8 +72,10 @@ export function isHiddenByDelete(bucket: string, state: KeyState): boolean {
 }
 
 /**
- * The tombstones of a state that conflict with a concurrent update (see {@link racedAmong}). If a delete hides a value,
- * as it can in a DynamoDB table, all tombstones count.
+ * The tombstones of a state that conflict with a concurrent update (see {@link racedAmong}).
+ *
+ * In a DynamoDB table, readers see no item if the newest of its concurrent versions is a delete. A value that is hidden
+ * in this way is a conflict whatever its writer had read, so all tombstones are returned then.
  */
 export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
@@ -180,7 +187,9 @@ export function kindOfValue(
 function looksLikeText(value: Uint8Array, text: TextCodec): boolean {
   const start = value.subarray(0, SNIFFED_BYTES);
   if (start.some((byte) => byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d)) return false;
-  // Invalid UTF-8 decodes to U+FFFD. That is tolerated only at the end of the sample, which may cut a character in two.
+  // To guess whether a value is text, only its first bytes are decoded. Invalid UTF-8 decodes to U+FFFD, and shows that
+  // the value is binary. The exception is at the end of those bytes, where a character of a longer value may be cut in
+  // two.
   const decoded = text.decode(start, 0, start.length);
   const broken = decoded.indexOf("\ufffd");
   return broken === -1 || (value.length > SNIFFED_BYTES && broken >= decoded.length - 3);

@@ -22,7 +22,10 @@ export interface Digests {
   readonly keys: readonly KeyAsked[];
 }
 
-/** A replica's result for one key of a `digests` request. */
+/**
+ * The coordinator of several concurrent reads may ask a replica for the digests of all their keys in one request,
+ * `digests`. This is the replica's result for one of those keys.
+ */
 export interface DigestSaid {
   /**
    * Whether the replica has a state of the key, as in the response to a single `digest` request. In a batch, the

@@ -30,8 +30,9 @@ export interface Call {
    */
   readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
   /**
-   * The operation id of the same client's earlier write, whose response the client does not have yet. The call runs
-   * only once that write is stored, and uses that write's context instead of the one in `seen`.
+   * A client may send a write on top of its own earlier write before it has the response to that one. This is then the
+   * earlier write's operation id. The call runs only once the earlier write is stored. It uses the causal context from
+   * that write's response, instead of the older context of the client's read (`seen.context`).
    */
   readonly follows?: Uint8Array | undefined;
   /**

@@ -113,9 +113,10 @@ export class ConditionalUpdates {
           key,
           states.decode(body).siblings.map(({ dot }) => dot),
         );
-      // Note whether all owners have this state, in which case the key's next version need not copy its receipts. That
-      // matters only if the operation id was stored as a receipt. Versions that have it as their own `operation` copy
-      // no receipts anyway.
+      // A key's next version normally copies the receipts that the replaced version carries, for owners that have
+      // missed that version. Note whether all owners have this one, so that the copying can be skipped. That matters
+      // only if this update's operation id was stored as a receipt, as in a bucket with counters. If the version has
+      // the id in its own field `operation`, the next version copies no older receipts anyway.
       if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };
@@ -143,8 +144,9 @@ export class ConditionalUpdates {
   }
 
   /**
-   * Plans the same version that rounds.ts would create. Returns undefined unless this node's record has exactly the one
-   * version that the update has read, and the update needs no special handling.
+   * Plans the same version that rounds.ts would create for this update of a document. Returns undefined unless this
+   * node's record has exactly the one live version that the update has read. It also does so in the cases that only
+   * rounds.ts handles, such as an update that keeps the current expiry, needs a worker process, or was applied before.
    */
   #versionOf({ request, plan, context }: WriteOrder<DocumentPlan>): VersionPlan | undefined {
     const { buckets, clock, confirmedStates, membership, primitives, releases, replica, settings, states } = this.node;
@@ -174,9 +176,10 @@ export class ConditionalUpdates {
     const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
     const changes = recordChanges(versions, edit, rules, options);
     if (!isJson(edit, changes !== undefined, text)) return undefined;
-    // Two versions with the same `operation` id count as duplicates, and one of them is dropped. That would be wrong
-    // for a counter: if two attempts of an increment both ran, the merge needs both versions to count the amount
-    // exactly once. So in a bucket with the merge rule `sum`, the id is stored only as a receipt.
+    // Of two versions with the same `operation` id, readers see only one. Counters detect a repeated increment in
+    // another way: each version's change record has receipts of its increments, and the merge counts each receipt once.
+    // For that, the merge must be given all versions, with none hidden. So in a bucket with the merge rule `sum`, the
+    // id is stored only as a receipt.
     const isCounting = RulesAt.root(rules).maySum;
     return {
       value,
@@ -196,8 +199,8 @@ export class ConditionalUpdates {
 }
 
 /**
- * Whether the new value is valid JSON. Computing its change record has already parsed all that differs from the
- * previous value, so in that case only the depth of nesting is left to check.
+ * Whether the new value of a document is valid JSON. `isRecorded` says that a change record was computed for it. That
+ * has already parsed all that differs from the previous value, so only the depth of nesting is then left to check.
  */
 function isJson(edit: DocumentEdit, isRecorded: boolean, text: TextCodec): boolean {
   const { value, contentType } = edit;

@@ -15,9 +15,10 @@ import type { KeyId } from "../../../base/key-id.js";
  */
 export const PASSED_ON_MAX = 32;
 /**
- * The size of the hash table, of 256 KiB, that has for each key the digest of its last state that all owners have
- * confirmed. If another key has overwritten a key's entry, its state counts as not confirmed. That only means that its
- * next version copies a few more receipts.
+ * The number of entries, of 8 bytes each, in a hash table that has for each key the digest of its last state that all
+ * owners have confirmed. A key's next version normally copies the receipts of the state that it replaces, for owners
+ * that have missed that state. It need not do so if that state is in this table. So if another key has overwritten a
+ * key's entry, the only cost is that some receipts are copied needlessly.
  */
 const SLOTS = 32_768;
 
@@ -33,16 +34,18 @@ export class ConfirmedStates {
   }
 
   /**
-   * How many receipts a key's next version must copy, at most, from the state that it replaces. It need copy none if
-   * all owners have confirmed that state, and so have its receipts. `digest` is the state's digest, or undefined if it
-   * is not the state that this node has stored. `versions` is its number of siblings, and `isNamed` says whether the
-   * next version has a receipt of its own.
+   * The most receipts that a key's next version copies from the state that it replaces, for owners that have missed
+   * that state.
+   *
+   * The result is 0 if all owners have confirmed that state, and the next version has a receipt of its own (`isNamed`).
+   * Otherwise it is `PASSED_ON_MAX` plus the state's number of siblings (`versions`), since each sibling's write has a
+   * receipt too. `digest` is the state's digest, or undefined if it is not the state that this node has stored.
    */
   passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number, isNamed: boolean): number {
     const isConfirmed = digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest;
-    // If the key is deleted later, its tombstone is kept for as long as a retry may need the newest receipt in its
-    // state (I53). So the state must not be left without that receipt: the old ones may be dropped only by a version
-    // that brings a newer one of its own.
+    // If the key is deleted later, its tombstone must stay for as long as any write of the key may be retried (I53).
+    // Garbage collection computes that time from the newest receipt in the key's state, and does not read the journal.
+    // So a version may leave the earlier writes' receipts behind only if it has a newer receipt of its own.
     return isConfirmed && isNamed ? 0 : versions + PASSED_ON_MAX;
   }
 }

@@ -21,8 +21,9 @@ import { NOTHING_TO_FOLLOW } from "./versions-round.js";
 
 const NO_VALUE = new Uint8Array();
 /**
- * The pauses after which a write is tried again if the earlier write that it builds on has not arrived yet. The two can
- * overtake each other, and the client may have closed its page, so the node retries instead of the client.
+ * A client may send a second write of a document without waiting for the response to its first, for example just before
+ * its browser page closes. The second write must be applied on top of the first, but may arrive before it. These are
+ * the pauses after which the node then tries the second write again, since the client may be gone by now.
  */
 const FOLLOWING_WAITS_MS = [20, 100, 400];
 
@@ -56,8 +57,9 @@ export function startDocument(
     receipt: operation && receiptOf(primitives, operation),
     needs: "quorum",
     // A write with W = 1 should succeed with a single reachable replica, so its read asks for only one too. The
-    // exception is an update whose client has skipped its own read (`isRemembered`), for which this read is the only
-    // one.
+    // exception is an update from a client of release 0.3 that starts from a value which it remembers, without reading
+    // the key (`isRemembered`). Only this read can show that the remembered value is outdated, so it uses the bucket's
+    // R.
     r: r ?? (copies === 1 && !isRemembered ? 1 : bucket.r),
     w,
     sloppy,

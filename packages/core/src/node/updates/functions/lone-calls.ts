@@ -68,8 +68,9 @@ export class LoneCalls {
     const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1, call.operation !== undefined);
     const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
     if (!order.ok) return undefined;
-    // The fast write need not create the response's causal context. `sealPlain` creates and signs it below, and also
-    // caches it, for the response to a document's write and for the key's next read.
+    // Tell `createFast`, which creates the new version, not to build a causal context for the response. `sealPlain`
+    // builds and signs one below, and caches it. The cached context is used again if this call writes a document, whose
+    // response shows the key as a read would, and for the key's next read.
     request.wantsContext = false;
     const write = this.writes.versions.createFast(order.value);
     if (write === undefined) return undefined;
@@ -84,8 +85,9 @@ export class LoneCalls {
       context,
       ownContext: context,
       body,
-      // `plain`, the signed context of a state with one live value, is undefined only if the new value has expired
-      // already. The key then has no value to report.
+      // `sealPlain` returns a causal context only for a plain state whose value has not expired. The new state is
+      // plain, so a missing result (`plain`) means that the new value has expired already. The key then has no value to
+      // report.
       siblings: plain === undefined ? 0 : 1,
       expiresAtMs: plain === undefined ? undefined : expiresAtMs,
       declined: undefined,

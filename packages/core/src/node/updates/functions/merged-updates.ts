@@ -27,8 +27,10 @@ export class MergedUpdates {
   #size = 0;
 
   /**
-   * Remembers the dots of updates that this node has written, but that not all owners have seen. Another member may
-   * have written the key without knowing of them. If that shows later, they count in the metric of merged updates.
+   * A metric counts the updates of documents that were merged with a concurrent write. This method remembers the dots
+   * of updates that this node has written, but that not all owners have seen, because another member may have written
+   * the key without knowing of them. If this node later gets that member's version, {@link met} adds them to the
+   * metric.
    */
   doubt({ hash }: KeyId, dots: readonly Dot[]): void {
     if (dots.length === 0) return;

@@ -54,8 +54,8 @@ export interface RoundPermit {
   isCurrent(): boolean;
   /**
    * Call this before the round's write, and call the function that it returns when all owners have replied to that
-   * write. In between, this node delays handing a permit to another member, for up to `SPREAD_MS`, so that this
-   * member's next read sees the write.
+   * write. If another member asks for one of the partition's permits in between, this node makes it wait, for up to
+   * `SPREAD_MS`. The member that gets the permit then sees the write, whichever owners it reads from.
    */
   spread(): () => void;
   leave(): void;
@@ -89,8 +89,9 @@ class Desk {
    */
   readonly given = new Set<string>();
   /**
-   * The members that this node has asked for the permit which it shares with them, and that have not responded yet.
-   * Each has the function that withdraws that request.
+   * This node shares one permit for the partition with each other owner. This map has the members that this node has
+   * asked to hand that permit over, and that have not responded yet. Its values are functions that withdraw the
+   * request.
    */
   readonly asked = new Map<string, () => void>();
   /**
@@ -109,8 +110,9 @@ class Desk {
   spreading = 0;
   spreadWait: Deadline | "over" | undefined;
   /**
-   * The partition's placement at the time when this node had collected the permits from all its owners. If the
-   * placement has changed since, there may be new owners to ask. Undefined while a permit is missing.
+   * This node needs one permit from each other owner of the partition. This is the partition's placement at the time
+   * when it last had them all. If the placement has changed since, the partition may have new owners whose permits this
+   * node must still ask for. Undefined while a permit is missing.
    */
   wholeFor: Placement | undefined;
   /**
@@ -139,8 +141,9 @@ export class Permits {
   constructor(readonly node: PermitParts) {}
 
   /**
-   * Calls `run` once, when this node holds the permits of all members that respond, so that none of them writes
-   * documents of the request's partition.
+   * Asks the other owners of the request's partition for the permits that this node lacks, and calls `run` once when it
+   * has them, so that no other owner writes the partition's documents. It does not wait for an owner that is down or
+   * silent, and waits for at most half of the request's remaining time.
    */
   enter({ key, deadlineAtMs }: Request, run: Waiter["run"]): void {
     const { clock, deadlines } = this.node;
@@ -269,9 +272,10 @@ export class Permits {
     desk.wholeFor = undefined;
     desk.askers = desk.askers.filter((each) => !first.includes(each));
     for (const { name, answer } of first) {
-      // This node is giving the permit to that member, so it withdraws any request of its own for the same permit. The
-      // response to that request may still be on its way. If it were accepted, both members would believe that they
-      // hold the permit.
+      // This node and the member `name` share one permit, and may ask each other for it at the same time, for example
+      // after a restart, when neither has it. This node now lets `name` have it, so it withdraws its own request. A
+      // response to that request may still be on its way. If it were accepted, both would believe that they hold the
+      // permit.
       desk.asked.get(name)?.();
       desk.held.delete(name);
       desk.given.add(name);

@@ -1,26 +1,28 @@
 /**
- * Decides about an update of a document whose client, of release 0.3, has skipped the read. It starts from a
- * *remembered* version, the one that it last saw (decision 84, I900).
+ * Decides whether to apply an update of a document from a client of release 0.3 that has not read the key first. Such a
+ * client starts from a *remembered* version, which an earlier request returned to it (decision 84, I900).
  *
- * The retry of an ordinary update becomes a sibling of the writes that it has missed. But a remembered version may have
- * missed writes that ended before the update began, so the client should run its update again on the newer value
- * instead. That is safe only if no attempt of the update can still take effect. To make this knowable, only one attempt
- * is ever applied: the first, and only at its *home*, which is the owner that wrote the remembered version and has held
- * the key since.
+ * That version may be long outdated. The update is then declined, and the client runs its change again on the current
+ * value. But if the declined request was a retry, the update's first attempt may still take effect somewhere, and the
+ * change would be made twice.
+ *
+ * So that a coordinator can rule this out, only the first attempt is ever applied, and only at one owner, its *home*.
+ * That is the owner which wrote the remembered version, and has not lost its record of the key since.
  */
 import type { FunctionInput } from "../../../merging/write/versions-function.js";
 import { compareLifetimes, type Lifetime } from "../../../versions/actor.js";
 import type { Declined } from "../../../wire/put-messages.js";
 
 /**
- * What the coordinator needs to know, besides the key's versions, to decide about an update whose client has skipped
- * the read.
+ * A client of release 0.3 may update a document without reading it first, starting from a version that an earlier
+ * request returned. This is what the coordinator needs to know, besides the key's versions, to decide whether to apply
+ * such an update or to decline it.
  */
 export interface Standpoint {
   /**
-   * The lifetime under which the coordinator would write the key. The update's client has skipped the read, and starts
-   * from a version that it remembers. If that version's dot has the same lifetime, this coordinator wrote it, and has
-   * held the key since.
+   * The lifetime under which the coordinator would write the key. The update's client has not read the key, but starts
+   * from a version that an earlier request returned. Only the owner that wrote that version, and has held the key
+   * since, may apply the update. The coordinator is that owner if the version's dot has this lifetime.
    */
   readonly lifetime: (Lifetime & { readonly instance: number }) | undefined;
   /**
@@ -46,9 +48,10 @@ export function judgeRemembered(
   const isCurrent = dot !== undefined && seen?.versions === versions;
   const isHome = dot !== undefined && lifetime !== undefined && compareLifetimes(dot.actor, lifetime) === 0;
   if (attempt === "first") return isCurrent && isHome ? undefined : "stale";
-  // This is a retry of an update that starts from a version which its client remembers. Its first attempt can be
-  // applied only at the owner that wrote that version, and only while that version is current there. If that owner has
-  // since written the key again, with another write, the first attempt can therefore no longer take effect.
+  // This is a retry of an update whose client has not read the key, but starts from a version that an earlier request
+  // returned. The client may run its change again (`stale`) only if the first attempt can no longer take effect. By the
+  // rule above, a first attempt is applied only at the owner that wrote that version, and only while the version is
+  // current there. So it is ruled out once that owner has written the key again, with another write.
   const hasHomeGoneOn = dot !== undefined && vector.covers({ actor: dot.actor, n: dot.n + 1 });
   return !isCurrent && isSearchComplete && (isHome || hasHomeGoneOn) ? "stale" : "unconfirmed";
 }

@@ -245,8 +245,9 @@ export class Rounds {
       if (digest !== undefined) confirmedStates.spread(request.key, digest, isOnAllOwners);
       spread?.();
     };
-    // If a worker is running the first call's function, `#workAhead` has locked the key's record for it. This write
-    // then queues directly behind that lock, so that no other write can make the worker's result outdated.
+    // If the function of this round's first call is too much work for the event loop, a worker process is running it
+    // now, and `#workAhead` has locked the key's record meanwhile. The round's write, which starts here, queues
+    // directly behind that lock. So no other write can change the key before the worker's result is used.
     new PutDriver(this.node.putting, { request, w, sloppy, isOneEnough, onSpread }, end).start((held) => {
       hasBegun = true;
       const applying = roundOn(held);
@@ -313,9 +314,12 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
 }
 
 /**
- * Whether all owners must be asked for an earlier attempt of the call. That is so for a possible retry. It is also so
- * for every update over HTTP that has an idempotency key, because the query also tells the owners that this attempt has
- * begun, which a later retry must know (recent-searches.ts).
+ * Whether all owners must be asked for an earlier attempt of the call. That is so for a possible retry.
+ *
+ * It is also so for every update over HTTP that has an idempotency key. Unlike the client library, an HTTP caller
+ * cannot say whether an earlier attempt may have taken effect, so the owners must know that. The query tells them that
+ * this attempt has begun (recent-searches.ts). If this node then fails, another owner does not reject the retry of an
+ * update that this node may have applied.
  */
 function asksOwners({ operation, judgesAttempt }: Call): boolean {
   return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);
@@ -342,9 +346,10 @@ function outcomeFor(waiting: Waiting, written: Outcome<Counted>): Outcome<WriteR
 }
 
 /**
- * The outcome of a call that was refused by its function, or by the check of its argument. Such a refusal is passed on
- * as it is, except for `overloaded`. That code says nothing about an earlier attempt of the call, so its effect may
- * have to be reported as unknown.
+ * The outcome of a call that was refused by its function, or by the check of its argument. A refusal normally follows
+ * from the argument or from the key's value, and is passed on as it is. But `overloaded` only means that this node had
+ * no capacity for this attempt. An earlier attempt may have run all the same, so for a retry the effect is reported as
+ * unknown.
  */
 function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
   return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };

@@ -24,17 +24,20 @@ export interface Settled {
 
 export class Settling {
   /**
-   * Some writes first ask all owners which writes they have, in order to drop old receipts. No write does that before
-   * this time, on the monotonic clock. It is set after a member has failed to reply, so that a member which is silent
-   * but not yet known as down does not delay every write.
+   * A counter in a value keeps a receipt of each increment, which is needed only until all owners have that increment.
+   * So when there are many, the key's next write first asks the owners for their states, to see which receipts it can
+   * drop. No write asks before this time, on the monotonic clock. It is set after a member has failed to reply, so that
+   * a member which is silent but not yet known as down does not delay every write.
    */
   #asksFromMs = 0;
 
   constructor(readonly node: FunctionParts) {}
 
   /**
-   * Whether a write should first ask the owners which writes they all have: the counters in the state hold so many
-   * receipts that some should be dropped, and all members to be asked seem prompt.
+   * Whether a write of the key should first ask the owners which writes they all have. A counter (a number in the value
+   * whose increments are summed) keeps a receipt of each increment, so that a retry which has run at another owner is
+   * not counted twice. Once every owner has an increment, no retry of it runs any more, and its receipt can be dropped.
+   * Asking is due if the state has many such receipts, and all members to be asked seem prompt.
    */
   isDue(request: Request, { siblings }: KeyState): boolean {
     const { self, clock, membership, slowMembers } = this.node;
@@ -42,15 +45,18 @@ export class Settling {
     if (siblings.every(({ changes }) => receiptsIn(changes).length <= limits.receiptsBytesUsual)) return false;
     if (clock.monotonicMs() < this.#asksFromMs || !placement.all.every((owner) => membership.seemsAlive(owner)))
       return false;
-    // Receipts can be dropped only after every member that is asked has replied, and the write waits for that. So do
-    // not ask while one of them is known to be slow.
+    // To drop a counter's old receipts, the key's next write asks the owners and the nearest fallbacks for their
+    // states, and waits until all have replied. So do not ask while one of them is known to be slow.
     return this.#askedFor(request).every((member) => member === self || slowMembers.rankOf(member) === 0);
   }
 
   /**
-   * Finds out which writes of the key all owners have, so that a counter can drop the receipts of those writes. It asks
-   * the owners and the nearest fallbacks for their states. It calls `done` without a result if the key's state,
-   * `found`, has too few receipts to make that worthwhile, or if a member's state is missing.
+   * Finds out which writes of the key all owners have. A counter (a number in the value whose increments are summed)
+   * can drop its receipts of those writes, because no retry of them runs any more.
+   *
+   * It asks the owners for their states, and also the nearest fallbacks. Those may hold a version from a retry that has
+   * run already, which must be merged while the receipt still exists. It calls `done` without a result if the key's
+   * state, `found`, has too few receipts to make asking worthwhile, or if a member's state is missing.
    */
   ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
     if (found === undefined || !this.isDue(request, found.state)) return done();
@@ -92,8 +98,10 @@ export class Settling {
   }
 
   /**
-   * The members to ask: the owners, and the nearest fallbacks. If a coordinator has crashed before its fsync, only a
-   * fallback may have its last version.
+   * The members whose states of the key are fetched before a counter drops the receipts of old increments: the owners,
+   * and the nearest live fallbacks. A retry may have applied an increment a second time, and that version must be
+   * merged while the receipt still shows it to be a repetition. If the retry's coordinator crashed before its fsync,
+   * only a fallback may have that version.
    */
   #askedFor({ key, placement }: Request): string[] {
     const { membership, placements } = this.node;

@@ -25,8 +25,11 @@ const NOTHING = new Uint8Array();
 /**
  * A function, such as a patch, returns one or more new versions. This builds the instructions for creating one of them.
  * `input` is what the function was given, and `state` is the key's state including the versions that the same call has
- * created so far. `name` is the call's operation id, if this version must record it: in its field `operation`, or else
- * as a receipt.
+ * created so far.
+ *
+ * One of a call's versions must record the call's operation id, so that a retry is recognized. The caller passes the id
+ * as `name` for that version only. If the function has already given the version this id as its `operation`, that is
+ * enough. Otherwise the id is added to the version's receipts.
  */
 export function orderOf(
   { buckets, primitives, settings }: FunctionParts,

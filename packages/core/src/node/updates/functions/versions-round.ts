@@ -49,8 +49,11 @@ export interface Gathered {
 }
 
 /**
- * A call of a function that waits in its key's queue. Some functions first write a preparatory version, and then run
- * again. `isPrepared` records that this call has done so, in case it is put off to a later round.
+ * A call of a function that waits in its key's queue.
+ *
+ * A function may first write *preparatory* versions, and then run again on top of them. For example, an update of a
+ * DynamoDB item first stores a merged value that no version has yet, so that concurrent edits have a common ancestor.
+ * `isPrepared` records that this call has taken that first step, in case the second is put off to a later round.
  */
 export interface Pending {
   readonly call: Call;
@@ -58,8 +61,9 @@ export interface Pending {
 }
 
 /**
- * The result of the function of a round's first call, if that was too much work for the event loop. A worker process
- * has computed it from `input` before the round, while the key's record was locked.
+ * The result of a function that was too much work for the event loop, and that a worker process has therefore run. The
+ * worker computed it from `input` just before the round, while the key's record was locked. Only the first call of a
+ * round can have such a result.
  */
 export interface Ahead {
   readonly input: FunctionInput<unknown>;
@@ -68,8 +72,10 @@ export interface Ahead {
 
 const NOTHING = new Uint8Array();
 /**
- * Asks the client to send the state that it has read along with its write. This refusal leaves no receipt, so the
- * client can repeat the write under the same idempotency key.
+ * The owner compares a written document with the versions that its client has read, to find what the write has changed.
+ * To save bandwidth, a client leaves those versions out at first. This refusal asks it to send them, if the owner no
+ * longer has them or the key has no value any more. The refusal leaves no receipt, so the client can repeat the write
+ * under the same idempotency key.
  */
 const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
 /**
@@ -82,8 +88,8 @@ export const NOTHING_TO_FOLLOW = fail("condition-failed", "the write that this o
 export class VersionsRound {
   /**
    * The dots of the versions that updates of documents have created in this round. A metric counts the updates that
-   * were concurrent with another write, and these may still turn out to be (merged-updates.ts). An update that the
-   * metric has counted already is left out.
+   * were concurrent with another write (merged-updates.ts). No such write is known for these updates yet, but one may
+   * still arrive from another member. An update that the metric has counted already is left out.
    */
   readonly updates: Dot[] = [];
   /**
@@ -165,9 +171,9 @@ export class VersionsRound {
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
     const body = ttl || hasValue ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
-    // If a document has expired since its writer read it, the function still needs the versions of that read, which it
-    // gets as `gone`. A writer over HTTP cannot send those versions along with its write, but this node may still store
-    // them as expired values.
+    // If a document has expired since its writer read it, the edited value gets the same TTL as the versions that were
+    // read. So the function that writes the document gets those versions, as `gone`. A writer over HTTP cannot send
+    // them along with its write, but this node may still store them as expired values.
     const expired = call.hasBase === true && !ttl && !hasValue ? valued(state) : undefined;
     return ok({
       argument,
@@ -191,8 +197,11 @@ export class VersionsRound {
 
   /**
    * Whether an earlier attempt of the call may still take effect, although the key's state shows none. The call's
-   * function is then told that it runs as a retry, because it must not refuse a write that the other attempt may yet
-   * store (I1590).
+   * function is then told that it runs as a retry.
+   *
+   * That matters for an update of a document that has missed a concurrent write. It is normally refused, and its client
+   * runs the change again on the newer value. If the earlier attempt took effect too, the change would be made twice.
+   * So a retry is not refused for that reason (I1590).
    */
   #isRetry({ operation, judgesAttempt }: Call): boolean {
     if (operation?.maybeRetry !== true) return false;
@@ -222,12 +231,15 @@ export class VersionsRound {
     if (refusal !== undefined) return !made.ok && made.failure.code === refusal ? made : refusedBefore(refusal);
     if (!made.ok && isRepeat) return { ok: false, failure: { ...made.failure, effect: "unknown" } };
     if (!made.ok) {
-      // A refused call normally leaves a receipt, so that its retry is refused too. An update of a document that was
-      // refused because of a concurrent write leaves none. Its client runs it again under a new operation id. A retry
-      // under the old id, which means that the client never got the refusal, is applied and merged on purpose (I621).
+      // A refused call normally leaves a receipt, so that its retry is refused too.
       //
-      // The exception is an update over HTTP that may be a retry. An earlier attempt may still be on its way, and must
-      // be refused as well.
+      // An update of a document that was refused because of a concurrent write leaves none. A client that gets the
+      // refusal runs its change again, under a new operation id. So a retry under the old id means that the client
+      // never got the refusal, and cannot know whether the update was stored. Such a retry is applied, and merged with
+      // the concurrent write (I621).
+      //
+      // Over HTTP, even an attempt that may be a retry can be refused, and its caller then runs the change again. That
+      // refusal does leave a receipt, because an earlier attempt may still be on its way, and must be refused as well.
       const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
       if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
@@ -272,9 +284,9 @@ export class VersionsRound {
   }
 
   /**
-   * Decides about an update whose client has skipped the read, and starts from a version that it remembers
-   * (remembered.ts). Returns the response that tells the client why the update was not applied, or undefined if it may
-   * be applied.
+   * Decides whether to apply an update from a client of release 0.3 that has not read the key first. Such a client
+   * starts from a version that an earlier request returned to it, which may be outdated (remembered.ts). Returns the
+   * response that tells the client why the update was not applied, or undefined if it may be applied.
    */
   #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
     const { identity } = this.writes.node;
@@ -282,9 +294,10 @@ export class VersionsRound {
     const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
     const declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
     if (declined === undefined) return undefined;
-    // This retry tells the client that the version from which it started is outdated, so the client will run its update
-    // again. The update's first attempt must then never take effect, but it may still arrive, and read from other
-    // owners. So store and replicate the newer state. That attempt will then find it, and be declined too.
+    // A retry that is declined as `stale` makes its client run the change again, so the update's first attempt must
+    // never take effect. But that attempt may still arrive, and read from owners that have only the outdated version
+    // from which the client started. So store and replicate the key's current state, which has replaced that version.
+    // The first attempt's read then finds it, and that attempt is declined too.
     this.#mustStore ||= input.attempt === "retry" && declined === "stale";
     return ok({
       result: NOTHING,
@@ -347,9 +360,10 @@ export class VersionsRound {
   }
 
   #contextOfRepeat(call: Call): CausalContext {
-    // Find the version that the call's earlier attempt has created, to build that attempt's context. Receipts inside a
-    // counter's change record are left out of this search. They lead only to the counter's current version, whose
-    // context would cover later writes that the client has not seen.
+    // Find the version that the call's earlier attempt has created, to build that attempt's causal context. A counter
+    // also keeps short hashes of its increments' operation ids in its change record (`call.receipt`), but they are left
+    // out of this search. Such a hash has no dot, so a match could only name the counter's current version. A context
+    // for that version would cover later writes that the client has not seen.
     const earlier = this.#earlier({ ...call, receipt: undefined });
     const seen = call.seen?.context ?? EMPTY_CONTEXT;
     if (earlier.kind !== "done" || !this.#state.vector.covers(earlier.receipt.dot)) return seen;
@@ -376,8 +390,11 @@ export class VersionsRound {
 
   /**
    * Whether this round may still run a function whose estimated work is `weight`. If so, that is added to the round's
-   * total, which is limited. A function that is too much work for the event loop may run only if a worker has already
-   * computed its result (`ahead`), which happens only for a round's first call.
+   * total, which is limited.
+   *
+   * A function that is too much work for the event loop may run only if `ahead` is given: its result, which a worker
+   * process has computed before the round. Only a round's first call can have one, because the input of each later call
+   * depends on the calls before it.
    */
   #takes(weight: number, ahead: Ahead | undefined): boolean {
     if (this.#weight >= limits.patchRoundBytesMax) return false;
@@ -399,10 +416,12 @@ export class VersionsRound {
     if (earlier.kind === "done" || earlier.kind === "mismatch") return earlier;
     const counter = receipt && this.#state.siblings.find((each) => hasReceipt([each], receipt));
     if (counter === undefined) return earlier;
-    // The call's operation id was found among the short receipts in a counter's change record. These lack the checksum
-    // by which an id that is reused for a different write is detected, so assume that it equals this call's. But if the
-    // call is marked as a first attempt, the receipt must be from a different write. Then use another checksum, so that
-    // the reuse of the id is reported.
+    // The call's operation id was found among the short receipts in a counter's change record. A full receipt also has
+    // a `check`, which shows whether the id was reused for a different write. A short receipt has no such field, so
+    // assume that the earlier write had the same check as this call, which makes this call its retry.
+    //
+    // But a call that is marked as a first attempt cannot be a retry. In that case give the earlier write a different
+    // check, so that the reuse of the id is reported.
     const check =
       isFirstAttempt(Number(operation.check)) && !operation.maybeRetry ? BigInt(ANY_ATTEMPT) : operation.check;
     return among([{ operation: { id: operation.id, check }, dot: counter.dot, stamp: counter.stamp }]);
@@ -410,8 +429,11 @@ export class VersionsRound {
 
   /**
    * Creates all the versions that the call's function has returned, or none of them (I600). Returns the signed causal
-   * context for the call's response. It covers the last of those versions, and each other one that was written on top
-   * of the same earlier versions as the last.
+   * context for the call's response, which decides what the client's next write replaces.
+   *
+   * That context covers the last of the new versions, and each other one that was written with the same causal context
+   * (`replaces`) as the last. A version that the function has written on top of something else is left out, so the
+   * client's next write does not replace it.
    */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
     let state = this.#state;
@@ -423,8 +445,9 @@ export class VersionsRound {
       made.versions.some((each) => each.replaces?.vector.covers(dot) !== false),
     );
     const isBounded = made.versions.length > replaced.length;
-    // A function may return many versions, and encoding the key's state after each of them would take quadratic time.
-    // So that is skipped until the last version that has a value.
+    // The key's state must be encoded to store it, and to check its size when a version adds a value. But a function
+    // may return many versions, and encoding after each would take quadratic time. So encoding begins only at the last
+    // version that adds a value, when the state has all the new values.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
       const name = at >= lastValue ? unwritten : undefined;

@@ -24,7 +24,10 @@ export interface GivenVersion extends Omit<NewVersion, "replaces" | "isTouch" | 
 export interface Siblings {
   /** The versions to store, the oldest first. */
   readonly versions: readonly GivenVersion[];
-  /** Whether the key's current versions stay, as further siblings. Otherwise they are replaced. */
+  /**
+   * If true, the versions that the key already has are kept, as siblings of the given `versions`. Otherwise the given
+   * versions replace them.
+   */
   readonly keepsOthers: boolean;
   /** If set, the call fails with `condition-failed` unless the key's version vector is exactly this one. */
   readonly expected?: VersionVector | undefined;
