@@ -184,7 +184,10 @@ export function hasList({ buckets, keys, prefixes }: GrantListEntry): boolean {
   return (buckets ?? keys ?? prefixes) !== undefined;
 }
 
-/** Whether the value of a JWT claim has any of the fields of {@link GrantLimits}. */
+/**
+ * Whether the value of a JWT claim has a field that limits the writes of a grant's user: `writesPerSecond` or
+ * `valueBytes`.
+ */
 export function namesLimit(claim: unknown): boolean {
   return LIMIT_FIELDS.some((field) => field in Object(claim));
 }

@@ -40,9 +40,10 @@ export function memberProof(primitives: Primitives, key: Uint8Array, { opener, a
 }
 
 /**
- * The proof used by older releases, which have no challenge. It is the same on every connection of a process, so
- * whoever receives it can replay it. It is therefore accepted only from members that have not announced that they
- * support challenges.
+ * The keyed hash with which a member of an older release proves, at the start of a connection, that it has the
+ * cluster's member key. Such a release sends no *challenge*: the fresh random bytes that make a proof valid for one
+ * connection only. So this proof is the same on every connection of a process, and whoever receives it can replay it.
+ * It is therefore accepted only from members that have not announced that they support challenges.
  */
 export function oldProof(primitives: Primitives, key: Uint8Array, greeting: Greeting): string {
   const writer = new Writer(primitives.text);

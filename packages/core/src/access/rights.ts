@@ -167,8 +167,9 @@ export interface Scope {
   /** The bucket that the request is about; undefined for all buckets. */
   readonly bucket: string | undefined;
   /**
-   * Set if the request names no bucket, the caller's permissions cover a single name, and a DynamoDB table has that
-   * name. It is the bucket with that table's items. The request may then be about either this bucket or `bucket`.
+   * A token's permissions can be limited to a list of names, each of which may mean a bucket or a DynamoDB table. If a
+   * request names no bucket, and the caller's list has just one name, `bucket` is that name. If a table has that name,
+   * `tableBucket` is the internal bucket with the table's items. The request may then be about either of the two.
    */
   readonly tableBucket?: string | undefined;
 }

@@ -55,8 +55,8 @@ const ACCESS_WITH_GRANTS = 2;
 const ID = /^[0-9a-f]{12}$/;
 
 /**
- * Encodes a token's record as: version u8, kind u8, name, hash, permissions as bits u16, buckets, the three times, and
- * `usedBy` u48.
+ * Encodes a token's record as: version u8, kind u8, name, hash, permissions as bits u16, buckets, the times of its
+ * creation, expiry and revocation, and `usedBy` u48 (the node that has joined the cluster with this token, if any).
  */
 export function encodeToken(primitives: Primitives, record: TokenRecord): Uint8Array {
   const writer = new Writer(primitives.text);

@@ -47,22 +47,23 @@ export type Effect = "none" | "unknown";
  *
  * - `other-call`: two requests with the same idempotency key have both claimed to be its first attempt.
  * - `needs-versions`: the write has a condition that only a strongly consistent bucket can honour.
- * - `not-an-update`: a write of a document is based on a value from the client's memory, and not on a fresh read. Only
- *   the action `update` allows that.
+ * - `not-an-update`: a write of a document says that its client has skipped the read, and has started from a value in
+ *   its own memory. Only a write that says it is an `update` may do that, and this write is of another kind.
  * - `user-share`: the node is not overloaded, but the user whom the request's grant names has used up their per-user
  *   limit on this node. The client does not switch to another node.
  */
 export type FailureReason = "other-call" | "needs-versions" | "not-an-update" | "user-share";
 
 /**
- * The wire has no field for a failure's reason. A failure whose detail begins with this text has the reason
- * `user-share`, so the text must not change.
+ * A failure's `reason` lets a program tell apart failures with the same code, but the wire has no field for it. So a
+ * failure whose error text (`detail`) begins with this text gets the reason `user-share`, and the text must not change.
  */
 export const USER_SHARE = "this user's share of the node is used up: ";
 
 /**
- * The wire has no field for a failure's reason. A failure whose detail is one of these texts has the corresponding
- * reason, so the texts must not change (wire/failure-codec.ts).
+ * A failure's `reason` lets a program tell apart failures with the same code, but the wire has no field for it. So a
+ * failure whose error text (`detail`) is one of these texts gets the corresponding reason, and the texts must not
+ * change (wire/failure-codec.ts).
  */
 export const reasonTexts = {
   "other-call": "this idempotency key was used for another call",
@@ -102,7 +103,10 @@ export interface Failure {
 export const faultKinds = ["request-failed", "message-failed", "disk-full", "fact-skipped", "majority-lost"] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-/** Faults of one kind on one node. */
+/**
+ * A summary of the faults of one kind on one node. A *fault* is a problem of the node itself, such as a full disk or a
+ * bug, and not a client's mistake.
+ */
 export interface Fault {
   readonly kind: FaultKind;
   /** How many faults of this kind have occurred since the node was started. */

@@ -36,7 +36,10 @@ export function stampMs(stamp: Stamp): number {
   return Math.floor(stamp / TICKS_PER_MS);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a timestamp of the hybrid logical clock.
+ * @throws MalformedError if it is cut off, or above {@link STAMP_MAX}
+ */
 export function readStamp(reader: Reader): Stamp {
   const stamp = reader.uvarint();
   if (stamp > STAMP_MAX) throw new MalformedError(`a stamp of ${stamp}`);

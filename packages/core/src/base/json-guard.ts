@@ -42,8 +42,10 @@ export interface JsonGuard {
 export const JSON_PIECE_BYTES = 32 * 1024;
 const CHECKED_AT_ONCE_BYTES = 1024 * 1024;
 /**
- * An object with a numeric member name counts as this many extra parts towards `Extent.parts`. For a name such as "34",
- * V8 allocates a slot for each smaller number too, which takes about that much memory.
+ * To bound the memory that parsing takes, a JSON body may have only a limited number of *parts*: object members and
+ * array elements (`Extent.parts`). An object with a numeric member name counts as this many extra parts. For a name
+ * such as "34", V8 allocates a slot for each smaller number too, and those slots take about as much memory as the extra
+ * parts would.
  */
 const NUMBERED_OBJECT_PARTS = 4;
 

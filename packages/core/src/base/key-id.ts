@@ -223,7 +223,10 @@ export function countedAs(bucket: string, kind: KeyKind): string {
   return bucket + COUNTED_AS[kind];
 }
 
-/** Whether a counter name from {@link countedAs} is for the items of an ordered bucket. */
+/**
+ * A node counts its records for each bucket and kind of key, under a name from {@link countedAs}. This tells whether
+ * the count called `name` is that of the items of an ordered bucket.
+ */
 export function countsItems(name: string): boolean {
   return name.includes("/item");
 }
@@ -237,7 +240,7 @@ export function allCountedAs(bucket: string): string[] {
 
 /** Decodes the bucket's name from a key's id. Most requests concern only a few buckets, so the last name is cached. */
 export class BucketNames {
-  /** The bytes of the cached bucket name, followed by the slash. */
+  /** The bucket name that was decoded last, as the bytes with which its keys' ids begin: the name and a slash. */
   #last = new Uint8Array();
   #name = "";
   #counted: string[] = [];

@@ -168,8 +168,10 @@ export const sharedLimits = {
   clientUnreadableMax: 100,
   /**
    * The memory in which all clients of a process remember the versions behind recent causal contexts. A put with such a
-   * context can then record what it has changed. Half is for reads, 30 % for writes, and 20 % for repeated saves and
-   * shared updates. When one of these three parts is full, it forgets its older half.
+   * context can then record what it has changed. Half is for the results of reads, and 30 % for written values. The
+   * other 20 % is for the last put with each context, in case the program saves with that context again, and for the
+   * intermediate results of updates that were combined into one write. When one of these three parts is full, it
+   * forgets its older half.
    */
   clientMemoryBytes: 40 * 1024 * 1024,
   /**
@@ -310,9 +312,10 @@ export const limits = /* @__PURE__ */ (() =>
      */
     journalBytesMax: 384 * 1024 * 1024,
     /**
-     * The most deduplication records that a register keeps in its own state before older ones move to the journal. Once
-     * some have moved, the state keeps only an eighth of this number, or all records of its last round of consensus if
-     * those are more. Records of refused operations are counted separately, with the same limit.
+     * The most deduplication records that a register keeps in its own state before older ones move to the journal. For
+     * as long as the state refers to records in the journal, its limit is only an eighth of this number. All records of
+     * its last round of consensus stay in any case. An operation that was rejected, for example by a failed condition,
+     * may leave a record too. Such records are counted separately, with the same limit.
      */
     receiptsMax: 256,
     /**
@@ -330,7 +333,7 @@ export const limits = /* @__PURE__ */ (() =>
     /** The maximum number of operations in an HTTP batch, and how many of them run concurrently. */
     batchOperationsMax: 1_000,
     batchOperationsAtOnce: 128,
-    /** The maximum size of a batch as JSON, and of the values in its response. */
+    /** The maximum size of an HTTP batch request as JSON, and of the values in its response. */
     batchBytesMax: 16 * 1024 * 1024,
     /**
      * How long a stream retains a change, and how long a write waits for its change to reach the stream before it is
@@ -382,8 +385,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     shownStateBytesMax: 3_584 * 1024,
     /**
-     * A patch or merge is rejected as too large if its worker process needs more time than this, or if its merge view
-     * exceeds this size.
+     * A patch or merge is rejected as too large if its worker process needs more time than `workerTimeoutMs`. A request
+     * for the description of a merge (the merged value, its conflicts, and what each sibling has changed) is also
+     * rejected if that description exceeds `mergeViewBytesMax`.
      */
     workerTimeoutMs: 60_000,
     mergeViewBytesMax: 32 * 1024 * 1024,
@@ -412,12 +416,16 @@ export const limits = /* @__PURE__ */ (() =>
     leapHeldMs: 24 * 3_600_000,
     /** Wall clocks that differ by less than this are considered equal. Gossip can't measure differences much more exactly. */
     clocksApartMs: 2_000,
-    /** How long a starting node waits for the other members' clocks. */
+    /**
+     * How long a starting node waits to hear what time the other members' clocks show. If it hears from none, it goes
+     * by its own clock.
+     */
     clockWaitMs: 1_000,
     /**
-     * If a timer fires late by more than this, the node concludes that its process was paused. The deletion of a bucket
-     * waits one second for an unresponsive member. This value plus the timer's interval is less than that, so a member
-     * notices any pause that is long enough for a deletion to have gone ahead without it.
+     * A node runs a periodic timer to detect pauses of its own process, and concludes that it was paused if that timer
+     * fires late by more than this. A member that was paused may have missed the deletion of a bucket, which waits only
+     * one second for an unresponsive member. This value plus the timer's interval is less than a second, so a member
+     * notices any pause that is long enough for that, and catches up.
      */
     pauseMs: 700,
     /**
@@ -622,8 +630,8 @@ export const limits = /* @__PURE__ */ (() =>
     tickIntervalMs: 100,
     /**
      * A node stores a counter (a *tick*), by which other members recognize an old copy of its data directory. To save
-     * an fsync, a new tick waits to go to disk together with the next write of data. This is the lower bound for that
-     * wait's timeout.
+     * an fsync, a new tick waits to go to disk together with the next write of data. The timeout of that wait is a
+     * multiple of the time that the last tick took to write, but at least this long.
      */
     tickFlushWaitMs: 20,
     /**
@@ -744,7 +752,10 @@ export const limits = /* @__PURE__ */ (() =>
      * path. Queries do not find the remaining ones.
      */
     indexElementsMax: 256,
-    /** How many documents the status of an index reads to count those that have each of its paths. */
+    /**
+     * The status report of a secondary index says, for each of the index's paths, how many documents have a value
+     * there. It counts them in a sample of at most this many documents.
+     */
     indexSampleMax: 1_000,
     /** The maximum number of segments in a parallel scan. */
     segmentsMax: 1_000_000,
@@ -825,8 +836,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a WebSocket client can go without sending anything, even a pong, or without reading. */
     webClientSilenceMs: 20_000,
     /**
-     * How long a WebSocket client can take to complete its handshake, or to send this many more bytes of a request that
-     * it has started.
+     * A WebSocket client must complete its handshake within `webClientWaitMs`. While it is sending a request, it must
+     * also send another `webClientProgressBytes` within each such period.
      */
     webClientWaitMs: 10_000,
     webClientProgressBytes: 8 * 1024,

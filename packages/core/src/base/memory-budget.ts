@@ -26,8 +26,9 @@ const IN_USE_MS = 1_000;
 const FREED_SHARE = 1 / 32;
 
 /**
- * A connection that holds at most this much memory counts as small. Only larger ones may be exempted from the memory
- * limit (see {@link Overdraft}).
+ * A connection that holds more memory than this counts as large. A few large connections may be exempted from the
+ * memory limit that all connections share, because their requests might otherwise never fit (see {@link Overdraft}).
+ * The requests of small connections fit without that.
  */
 const SMALL_BYTES = 256 * 1024;
 
@@ -111,9 +112,10 @@ export class MemoryBudget {
   }
 
   /**
-   * Tries to fit `bytes` more for the `asking` connection, by exempting the largest connections from the shared memory
-   * limit. `overdraft` says how many connections may be exempt, and bounds the total memory even then. Returns how many
-   * bytes are still missing, which is 0 or less if they fit.
+   * Tries to fit `bytes` more for the `asking` connection into the memory limit that all connections share. To do so it
+   * exempts the largest connections: their memory no longer counts against the limit, which leaves room for the others.
+   * At most `overdraft.connections` are exempt, and the total memory, with theirs, must stay within
+   * `overdraft.bytesMax`. Returns how many bytes are still missing, which is 0 or less if they fit.
    */
   #overdraw(asking: MemoryAccount, bytes: number, isLarge: boolean): number {
     const beyondAll = this.#bytes + bytes - Math.max(this.bytesMax, this.overdraft.bytesMax);
@@ -134,8 +136,8 @@ export class MemoryBudget {
   }
 
   /**
-   * By how many bytes small requests may exceed the memory limit that all connections share. They may use as much extra
-   * as large connections currently take of the limit, but at most as much as the limit itself. So large requests cannot
+   * By how many bytes small connections (those that hold at most `SMALL_BYTES`) may exceed the memory limit that all
+   * connections share. It is the part of the limit that larger connections currently occupy. So large requests cannot
    * keep small ones out (I1573).
    */
   #lentBytes(): number {
@@ -145,9 +147,9 @@ export class MemoryBudget {
   }
 
   /**
-   * Closes other connections until `wantedBytes` are freed, and returns whether that succeeded. If the request
-   * `isLarge`, connections that became idle only just now stay open: their clients are probably between two requests,
-   * and closing them would free too little to help.
+   * Frees `wantedBytes` for the connection `asking` by closing other connections, and returns whether that succeeded.
+   * `isLarge` says that `asking` needs the memory for a large request. Connections that became idle only just now then
+   * stay open: their clients are probably between two requests, and closing them would free too little to help.
    */
   #makeRoom(asking: MemoryAccount, wantedBytes: number, nowMs: number, isLarge = false): boolean {
     const untilBytes = this.#bytes - wantedBytes;
@@ -162,9 +164,13 @@ export class MemoryBudget {
   }
 
   /**
-   * The connections that may be closed to free memory, in this order: those whose peer sends or reads too slowly, then
-   * idle ones, and last those of other addresses that use more than `shareBytesMax`. In the first two groups, the
-   * address that uses the most memory comes first. In the last, the largest connection does.
+   * The connections that may be closed to free memory for the connection `asking`, in this order:
+   * 1. Those whose peer sends or reads too slowly.
+   * 2. Idle ones.
+   * 3. Those from an address that uses more than `shareBytesMax`, unless `asking` is from that address too.
+   *
+   * In the first two groups, the address that uses the most memory comes first. In the last, the largest connection
+   * does.
    */
   *#dispensable(asking: MemoryAccount, nowMs: number): Iterable<MemoryAccount> {
     const held = (account: MemoryAccount): number => this.#byAddress.get(account.address) ?? 0;
@@ -211,7 +217,10 @@ export class MemoryAccount {
     return this.#waitsFor;
   }
 
-  /** When the connection entered its current {@link waitsFor} state. */
+  /**
+   * When this connection began its present wait: for its peer to send or read, for this node to handle a request, or
+   * idly for the next request ({@link waitsFor}).
+   */
   get sinceMs(): number {
     return this.#sinceMs;
   }
@@ -239,14 +248,21 @@ export class MemoryAccount {
     this.#budget.add(this, -bytes);
   }
 
-  /** Changes what the connection waits for. */
+  /**
+   * Records what the connection of this account waits for from now on: its peer, this node, or nothing because it is
+   * idle. That decides whether it may be closed when memory is short. It also restarts the measurement of the peer's
+   * speed.
+   */
   wait(waitsFor: WaitsFor, nowMs: number): void {
     this.#waitsFor = waitsFor;
     this.#sinceMs = nowMs;
     this.#movedBytes = 0;
   }
 
-  /** Reports that the peer has sent or read this many bytes, which counts towards its transfer speed. */
+  /**
+   * Reports that the connection's peer has sent or read this many bytes. That shows how fast the peer is: when memory
+   * is short, the connections of slow peers are closed first.
+   */
   moved(bytes: number): void {
     this.#movedBytes += bytes;
   }

@@ -20,18 +20,18 @@ export const memoryShares = {
 export type MemoryShare = keyof typeof memoryShares;
 
 /**
- * The memory budgets, in MiB, for which `TABLE` lists each limit. Between two budgets a limit is interpolated linearly,
- * and above the last one it stays the same.
+ * Sample sizes, in MiB, of a node's memory budget (`--memory`). `TABLE` lists how large each cache and buffer is for
+ * each of them. Between two of these budgets a size is interpolated linearly, and above the last one it stays the same.
  */
 const BUDGETS = [64, 512, 1024, 2048, 8192] as const;
 
 interface Row {
   readonly share: MemoryShare;
-  /** The limit in MiB for each of the memory budgets in `BUDGETS`. */
+  /** The size of this row's cache or buffer, in MiB, for each of the node's possible memory budgets in `BUDGETS`. */
   readonly at: readonly [number, number, number, number, number];
   /**
-   * A lower bound for the limit, in MiB: what the largest valid request needs. With a small budget, the limit can
-   * therefore exceed its share of that budget.
+   * The minimum size of this row's cache or buffer, in MiB: what the largest valid request needs. On a node with a
+   * small memory budget, the buffer can therefore be larger than `at` says.
    */
   readonly least?: number;
 }
@@ -45,7 +45,10 @@ const TABLE = {
   orderBytes: { share: "order", at: [4, 32, 48, 52, 512] },
   /** Memory for all connections of the HTTP APIs. */
   httpBytesMax: { share: "connections", at: [12, 48, 96, 160, 160] },
-  /** Memory for all inbound connections of the peer port. */
+  /**
+   * Memory for the partly received requests and unsent responses of all inbound connections on the port on which other
+   * members and clients speak the binary protocol (the peer port).
+   */
   peerBytesMax: { share: "connections", at: [4, 24, 64, 256, 256] },
   /** The queue of messages to be sent to one member. It fills only while that member is slow. */
   peerQueueBytesMax: { share: "connections", at: [2, 16, 32, 64, 64], least: 32 },
@@ -121,7 +124,7 @@ export interface MemoryPlan {
 }
 
 export const MEMORY_BYTES_MIN = 64 * MIB;
-/** From this budget on, all buffers have their full size. */
+/** On a node whose memory budget is at least this, all buffers have their full size. */
 export const MEMORY_BYTES_AMPLE = 2048 * MIB;
 
 /**
@@ -154,5 +157,5 @@ function interpolated(row: Row["at"], budget: number): number {
   return low;
 }
 
-/** The limits where no budget is given, as in the simulator. */
+/** The sizes of the caches and buffers of a node that is given no memory budget, as in the simulator. */
 export const ampleMemory: MemoryLimits = /* @__PURE__ */ (() => planMemory(MEMORY_BYTES_AMPLE).limits)();

@@ -29,8 +29,9 @@ export function tableBucket(table: string, unique: string): string {
 }
 
 /**
- * Whether the bucket belongs to a DynamoDB table: it holds the table's items, or has that bucket's name plus a suffix.
- * Only the DynamoDB API writes to such buckets (I449).
+ * Whether the bucket belongs to a DynamoDB table. That is so for the bucket with the table's items, such as
+ * `_table.orders.0123456789ab`, and for any name that continues that one with a dot. Only the DynamoDB API writes to
+ * such buckets (I449).
  */
 export function isTableBucket(bucket: string): boolean {
   return bucket.startsWith("_") && TABLE_BUCKET.test(bucket);

@@ -80,7 +80,10 @@ export class PendingRequests<T> {
     return id & (this.#ids.length - 1);
   }
 
-  /** Doubles the number of slots. Ids that had different slots before have different ones afterwards. */
+  /**
+   * Doubles the size of the ring buffer that holds the pending requests. A request's slot is given by the low bits of
+   * its id, so requests that had different slots before have different ones afterwards.
+   */
   #grow(): void {
     const waiters = this.#waiters;
     const ids = this.#ids;

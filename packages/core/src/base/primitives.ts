@@ -32,7 +32,9 @@ export interface Primitives {
 export interface Computation<Input, Result> {
   /** A unique name for the computation. Error messages use it as a noun, as in "too large for a merge". */
   readonly name: string;
-  /** Estimates the cost of running on this input, as the number of bytes of JSON that would take as long to process. */
+  /**
+   * Estimates how expensive `run` is for this input, as the number of bytes of JSON that would take as long to process.
+   */
   weightOf(input: Input): number;
   run(input: Input, primitives: Primitives): Outcome<Result>;
 }

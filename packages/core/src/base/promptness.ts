@@ -29,7 +29,11 @@ export interface PeerLine {
   ping(done: (report: PeerReport | undefined) => void): boolean;
   /** Whether the peer is known to be down. Such a peer is not pinged, and is not judged as slow or prompt. */
   isDown(): boolean;
-  /** Called at each tick of the timer that judges peers, as long as this peer is judged late or slow. */
+  /**
+   * Called at each tick of the timer that judges peers, as long as this peer is *late* (it responds far later than
+   * other peers right now) or *slow* (it has been late for a while). The caller can react to that, for example by
+   * telling other members.
+   */
   whileBehind(): void;
 }
 
@@ -46,8 +50,9 @@ export const SILENT_MS = 700;
 export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
 
 /**
- * The time between two pings of a peer that is under suspicion. A peer that has responded late, but is not judged slow
- * yet, is pinged at each timer tick instead, so that none of its pauses is missed.
+ * The time between two pings of a peer that is being watched, because it was judged slow, has missed a ping, or was
+ * reported as possibly slow. While this process is still adding up a peer's late responses to decide whether it is
+ * slow, it pings more often, at each tick of its timer, so that none of the peer's pauses is missed.
  */
 const PING_EVERY_MS = 200;
 /**
@@ -78,14 +83,16 @@ const LAST_CHANCE_MS = 200;
  */
 const SUSPECT_MS = 1_500;
 /**
- * A peer gets a write only if it has responded to a ping within the last `staleMs`. A write also triggers a new ping if
- * the last one is older than `renewMs`, so that a busy peer never has to wait for one.
+ * A peer may have become slow unnoticed, and a write, unlike a read, cannot simply be repeated at another peer. So
+ * before this process sends a peer a write, it wants a response to a ping from within the last `staleMs`. A write also
+ * triggers a new ping if the last one is older than `renewMs`, so that a steady stream of writes never has to wait for
+ * a ping.
  */
 const FRESH = { renewMs: 700, staleMs: 1_000 };
 /**
- * Before a write is sent to a peer that has not responded to a ping recently, the write waits for such a response, for
- * at most `waitMs`. It does not wait if the peer is just far away: its pings usually take longer than `nearMs`, but it
- * has never been judged slow.
+ * A peer that has not responded to a ping recently may have become slow unnoticed. So a write for that peer first waits
+ * for the response to a new ping, for at most `waitMs`. It does not wait if the peer is just far away, which would cost
+ * a long round trip: the peer's pings usually take longer than `nearMs`, but it has never been judged slow.
  */
 const CHECK = { waitMs: 150, nearMs: 50 };
 
@@ -107,8 +114,9 @@ export class Promptness {
    */
   isFoundSlow = false;
   /**
-   * When this process last sent the peer a request whose response time it measured. `suspectedAtMs` is when there was
-   * last another reason to check whether the peer is slow, such as a report from another member.
+   * `usedAtMs` is when this process last sent the peer a request whose response time it measured. `suspectedAtMs` is
+   * when this process last got a hint that the peer may be slow, such as a report from another member. Pinging goes on
+   * only for a while after these times.
    */
   usedAtMs = -Infinity;
   suspectedAtMs = -Infinity;
@@ -143,8 +151,9 @@ export class Promptness {
   readonly #waiters = new Set<Waiter>();
 
   /**
-   * `line` is how the peer is pinged. `watch` asks the timer in slow-peers.ts to check the peer for slowness at each
-   * tick, until nothing is left to follow up ({@link isSettled}).
+   * `line` has the functions that ping the peer, and tell whether it is down. `watch` asks the periodic timer in
+   * slow-peers.ts to check this peer for slowness. The timer then does so until no request or ping is being timed, and
+   * the peer shows no sign of being slow ({@link isSettled}).
    */
   constructor(
     readonly line: PeerLine,
@@ -303,8 +312,9 @@ export class Promptness {
     this.#isUsed = false;
     if (this.#ping !== undefined) this.#ping.waitedMs += Math.min(stepMs, nowMs - this.#ping.sentAtMs);
     if (this.#unansweredMs !== undefined) this.#unansweredMs += stepMs;
-    // Allow more than one tick before a request is overdue, because the first tick may come right after the request was
-    // sent.
+    // A request's waiting time grows by a whole `TICK_MS` each time that the periodic timer calls this method. The
+    // first call may come right after the request was sent, so allow more than one such step before the request is
+    // overdue.
     const overdueMs = 1.5 * TICK_MS + 2 * this.usualMs;
     if (this.#timedId !== 0 && (this.#timedMs += stepMs) > overdueMs) {
       this.#timedId = 0;

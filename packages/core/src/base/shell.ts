@@ -4,7 +4,7 @@
  * Matches control characters (C0 and C1), and Unicode characters that reverse or hide text. They could control a
  * terminal or deceive its reader.
  */
-// oxlint-disable-next-line no-control-regex -- they are what is looked for
+// oxlint-disable-next-line no-control-regex -- this pattern is meant to find control characters
 export const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 
 /**

@@ -55,8 +55,8 @@ export class SlowPeers {
   #isStopped = false;
   #tickedAtMs = 0;
   /**
-   * By how much this process's own timer has recently fired late, and when. This raises the threshold for peers,
-   * because an overloaded process would otherwise blame them for its own delay.
+   * By how much this process's own timer has recently fired late, and when. This raises the ping delay from which a
+   * peer is judged late, because an overloaded process would otherwise blame its peers for its own delay.
    */
   #own = { delayMs: 0, atMs: 0 };
   #watchUntilMs = 0;

@@ -2,8 +2,8 @@
  * Asynchronous sequences, written as generators: a *task* yields what it waits for, and is resumed with the result
  * (decision 1). Promises would read the same, but their continuations would escape the simulator's virtual time.
  *
- * Anything may change while a task waits. So read the ring and its epochs again after each `yield*`. Bytes that are
- * valid only during a callback must be copied within that callback.
+ * Anything may change while a task waits. So after each `yield*`, read the node's state again, for example the ring or
+ * a partition's epoch. Bytes that are valid only during a callback must be copied within that callback.
  */
 import { assert } from "./assert.js";
 

@@ -77,9 +77,10 @@ function readBelow(reader: Reader, end: number): number {
 const VERSION = /^([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{12})$/;
 
 /**
- * Formats ballots as the version strings that clients use as ETags and fencing tokens. A string has the cluster's ID,
- * the epoch, the round and `n`, in hex digits of fixed width. So the later of two versions of a key is the greater
- * string, and a version from another cluster never matches.
+ * Formats ballots as the version strings that clients use as ETags and fencing tokens. A string has four numbers in hex
+ * digits of fixed width: the cluster's ID, the partition's `epoch`, the number of the proposer's term within that epoch
+ * (`round`), and the number of the operation within that term (`n`). So the later of two versions of a key is the
+ * greater string, and a version from another cluster never matches.
  */
 export class VersionTexts {
   readonly #cluster: string;

@@ -63,8 +63,9 @@ export const TOUCH: RegisterFunction<Write> = {
 
 export interface Patching extends Write {
   /**
-   * `bytes` and `contentType` are the patch as the client has sent it. `expiresAtMs` and `writer` are for the patched
-   * value.
+   * A patch is encoded like an ordinary write, with the patch in the place of the value. So `value.bytes` and
+   * `value.contentType` are the patch as the client has sent it. `value.expiresAtMs` and `value.writer` are for the
+   * value that results from the patch.
    */
   readonly value: Value;
   readonly patch: SentPatch;

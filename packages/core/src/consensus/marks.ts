@@ -10,8 +10,9 @@ import type { RegisterFunction } from "./operation.js";
 
 const MARK = Uint8Array.of(1);
 /**
- * The result that `WRITE_MARKED` and `UNMARK` return to their caller. It has one byte, because an API takes an empty
- * result to mean that the operation's real result is no longer known.
+ * The result of the two functions on registers in this file: `WRITE_MARKED`, which writes a value and flags the
+ * register as having unfinished work, and `UNMARK`, which removes that flag. It has one byte, because an API takes an
+ * empty result to mean that the operation's real result is no longer known.
  */
 const RESULT = Uint8Array.of(0);
 
@@ -26,8 +27,9 @@ export const WRITE_MARKED: RegisterFunction<Write> = {
 
 export interface Unmark {
   /**
-   * The version whose mark ("the writer has more to do") is to be removed. If the register has a later version, its
-   * mark stays.
+   * A write to an internal register, such as a DynamoDB table's definition, can flag the register until its writer has
+   * finished the work that follows from the write (`WRITE_MARKED`). This is the version that the write created, whose
+   * flag is now to be removed. If the register has a later version, the flag belongs to a later write, and stays.
    */
   readonly version: Ballot;
   /** For how long the value is kept from now on, in milliseconds. 0 means that it never expires. */

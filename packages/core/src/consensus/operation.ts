@@ -24,8 +24,9 @@ export interface Occasion {
   readonly stamp: Stamp;
   readonly primitives: Primitives;
   /**
-   * The result of the function's expensive part (`workOn`) for this content, if the proposer has computed that
-   * beforehand.
+   * A function on registers can name an expensive part of its work (`workOn`), such as applying a large patch to the
+   * key's present value. If the proposer has run that part beforehand, for example in a worker process, this is its
+   * result.
    */
   readonly computed?: Outcome<unknown> | undefined;
 }
@@ -49,8 +50,8 @@ export type RegisterStep =
       readonly kind: "done";
       readonly next?: Content | undefined;
       /**
-       * The timestamp for the version in `next`, if an earlier round has created that version. That happens when a
-       * transaction's intent is applied: the value keeps the time at which the intent was stored.
+       * The timestamp for the register's new value (`next`), if that must not be the present time. It is set when the
+       * operation applies a transaction's intent: the value then keeps the time at which the intent was stored.
        */
       readonly stamp?: Stamp | undefined;
       readonly result?: Uint8Array | undefined;
@@ -108,9 +109,11 @@ export interface Operation<Argument = unknown> {
 export type Seen = Pick<Register, "content" | "stamp">;
 
 /**
- * The proposer's response to an operation. The kinds are those of {@link RegisterStep}. For `done`, `ballot` is the
- * operation's own. A retry gets the ballot of the attempt that took effect, that attempt's result if it was small, and
- * the register's present content.
+ * The proposer's response to an operation on a register: it has succeeded (`done`), was rejected (`refused`), must wait
+ * for a transaction (`blocked`), or has only read the content (`shown`).
+ *
+ * For `done`, `ballot` is the ballot under which the operation ran. A retry gets the ballot of the attempt that took
+ * effect, that attempt's result if it was small, and the register's present content.
  */
 export type Answer =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Seen | undefined }

@@ -16,11 +16,13 @@ import {
 } from "./receipts.js";
 
 /**
- * A range of ballots in one term, from `firstN` up to `ballot`. Every operation on the key in that range is part of the
- * state's history, so a receipt from the journal with such a ballot has taken effect.
+ * A range of ballots in one term, from number `firstN` up to `ballot`. A register's state lists such ranges to say that
+ * it includes every operation on its key in them. So a receipt from the journal with such a ballot belongs to an
+ * operation that has taken effect.
  *
- * That holds because a term's proposals for a key each build on the one before: a failed round ends the term (I345). It
- * need not hold for an operation before `firstN`, which may have been deleted with the key's bucket.
+ * A range has no gaps, because a term's proposals for a key each build on the one before: a failed round ends the term
+ * (I345). It cannot simply begin with the term, though. The key's bucket may have been deleted during the term, and the
+ * key then starts again from nothing, without its earlier operations.
  */
 export interface Span extends Place {
   readonly firstN: number;
@@ -40,8 +42,9 @@ export interface Past {
    */
   readonly spans: readonly Span[];
   /**
-   * The ballot and time of the newest receipt that this state has dropped without a trace in `spans`, usually because
-   * of its age. If an operation ran then or earlier, its retry can no longer be recognized as one.
+   * The ballot and time of the newest receipt that this state has given up entirely, usually because of its age: the
+   * state neither holds it, nor lists its ballot among those to be found in the journals (`spans`). If an operation ran
+   * then or earlier, its retry can no longer be recognized as one.
    */
   readonly dropped: Place | undefined;
 }
@@ -79,14 +82,17 @@ export function latest(a: Place | undefined, b: Place): Place {
 }
 
 /**
- * Adds the receipts of a round's successful (`done`) and rejected (`refused`) operations to a register's history.
- * Receipts beyond the limits in `keeping` are removed, and noted in `spans` or `dropped`.
+ * Adds the receipts of a round's successful (`done`) and rejected (`refused`) operations to those in a register's
+ * state, and removes the receipts beyond the limits in `keeping`. A receipt that is removed for lack of space moves to
+ * the journals, and its ballot is added to the ranges in `spans`. For receipts that are too old, `dropped` only
+ * remembers the newest.
  */
 export function extended(past: Past, done: readonly Receipt[], refused: readonly Receipt[], keeping: Keeping): Past {
   const { sinceSeconds, countMax } = keeping;
   let { spans, dropped } = past;
   const listWith = (list: Uint8Array, added: readonly Receipt[], areDone: boolean): Uint8Array => {
-    // When the list is full, move half of it out at once, so that many receipts share one write to the journal.
+    // When the register's list of receipts is full, move half of them to the journal at once, so that many receipts
+    // share one write.
     const isHalved = countOf(list) + added.length > countMax;
     return withReceipts(list, added, isHalved ? Math.ceil(countMax / 2) : countMax, sinceSeconds, (place) => {
       if (place.atSeconds >= sinceSeconds) spans = spanning(spans, place);
@@ -104,8 +110,8 @@ export function extended(past: Past, done: readonly Receipt[], refused: readonly
 
 /**
  * The receipts that a replica must move to its journal when it replaces a register's state `lower` by the later state
- * `higher` (I595). These are the receipts that `higher` no longer holds, but whose ballots it lists in its `spans`, and
- * so expects to be in the journal.
+ * `higher` (I595). A state lists the ballots of the receipts that it expects to be in the journal, as ranges (`spans`).
+ * So the result has each receipt of `lower` that `higher` no longer holds, but has in those ranges.
  *
  * Any other receipt that only `lower` has is not needed. Either it is too old for a retry, or it belongs to a proposal
  * that no majority accepted: if one had, `higher` would build on that proposal and list it.

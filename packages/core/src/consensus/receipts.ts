@@ -127,7 +127,7 @@ export function isJournalForm(form: Uint8Array): boolean {
 
 /**
  * Appends `added` to an encoded list of receipts, and drops the oldest ones: those from before `sinceSeconds`, and
- * those beyond `countMax`. The added receipts are never dropped. `onDropped` is called for each that is.
+ * those beyond `countMax`. `onDropped` is called for each dropped receipt. The receipts in `added` are never dropped.
  */
 export function withReceipts(
   receipts: Uint8Array,

@@ -69,8 +69,8 @@ const WITH_INTENT = 1;
 const WITH_DROPPED = 2;
 const WITH_OUTBOX = 4;
 /**
- * The flag for a state with `spans`, which means that some of its receipts have moved to the journal. Nodes of release
- * 0.2 reject such a state.
+ * The flag for a register's state of which some receipts have moved to the journal. The state then ends with the ranges
+ * of those receipts' ballots (`spans`). Nodes of release 0.2 reject such a state.
  */
 const WITH_SPANS = 8;
 

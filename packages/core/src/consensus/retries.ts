@@ -64,21 +64,24 @@ export function isBeyond(horizon: Horizon | undefined, attempt: Attempt, content
 }
 
 /**
- * Whether any attempt of this operation can only have run after `horizon`, the newest receipt that may have been lost.
- * If so, the operation's own receipt cannot be among the lost ones.
+ * `horizon` has the ballot and the time of the newest receipt of this key that may have been lost. Returns true if it
+ * is certain that no attempt of the operation took effect at or before that point. The operation's own receipt then
+ * cannot be among the lost ones.
  */
 export function isLaterThan(horizon: Horizon, { operation, beganAtMs }: Attempt, content: Content, now: Now): boolean {
   const ageMs = now.monotonicMs - beganAtMs;
-  // A compare-and-set can only take effect directly after the version that it expects. If the key still has that
-  // version, no attempt has taken effect. If that version is not older than the horizon, any attempt ran after the
-  // horizon. This test needs no clock.
+  // A compare-and-set can only take effect directly after the version that it expects, so two cases need no clock. If
+  // the key still has that version, no attempt of the operation has taken effect. If that version is at least as new as
+  // the newest receipt that may be lost (`horizon`), a successful attempt would have a still newer receipt, which
+  // cannot be lost.
   const replaced = operation.function.replaces?.(operation.argument);
   if (replaced !== undefined) {
     if (compareBallots(replaced, content.version) === 0 || compareBallots(replaced, horizon.ballot) >= 0) return true;
   }
   if (horizon.madeByMs < beganAtMs - UNCOUNTED_MS) return true;
-  // Finally, use wall clocks to check that the horizon's receipt was made before the first attempt began. The receipt's
-  // time may come from another proposer's clock, so allow for the largest skew.
+  // Finally, check by wall clocks that the newest receipt that may be lost (`horizon`) was made before the operation's
+  // first attempt began. If so, none of the lost receipts can be this operation's. The receipt's time may come from
+  // another proposer's clock, so allow for the largest skew.
   const madeByMs = (horizon.atSeconds + 1) * 1000 + limits.clockSkewMaxMs;
   return madeByMs <= now.wallMs - Math.min(ageMs + UNCOUNTED_MS, limits.operationMemoryMs);
 }

@@ -73,9 +73,12 @@ const NEW: EarlierAttempt<Receipt> = { kind: "new" };
 const NOTHING_LEFT: Searched = { receipts: [], isComplete: true };
 const UNSEARCHED: Searched = { receipts: [], isComplete: false };
 /**
- * Limits the receipts in a key's state after a change of proposer. A new proposer may not remove receipts from the
- * state until a majority has accepted that state in the proposer's own term. So if the key already has this many, the
- * proposer's first round adds none. Writes with an idempotency key wait for the next round, which can remove some.
+ * Limits the receipts in a key's state after a change of proposer. A replica copies a receipt to its journal when the
+ * receipt leaves the state. So a receipt may leave only once a majority is known to have it, and a new proposer knows
+ * that only after a majority has accepted its first proposal for the key.
+ *
+ * That first round therefore removes no receipts. If the key already has this many, it adds none either: writes with an
+ * idempotency key wait for the next round.
  */
 const CROWDED_RECEIPTS = 512;
 
@@ -312,8 +315,9 @@ export class Round {
     const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id);
     const own = done ?? this.#refusals.find(hasId) ?? findReceipt(base.refusals, id, true);
     const searched = own === undefined ? (given ?? this.#searched(attempt)) : { receipts: [own], isComplete: true };
-    // A receipt from another replica may belong to a proposal that no majority accepted. It counts only if this state's
-    // history includes its ballot.
+    // A receipt from a replica's journal may belong to a proposal that no majority accepted. It counts only if `base`,
+    // the register's state on which this round builds, lists the receipt's ballot among the operations that it includes
+    // (`spans`).
     const isCovered = (receipt: Receipt): boolean => receipt === own || covers(base.spans, receipt.ballot);
     return earlierAttempt(searched.receipts.filter(hasId), {
       // `check` is a hash that tells apart different requests with one idempotency key. A DynamoDB SDK's retry has the

@@ -22,8 +22,8 @@ export interface Standing {
 }
 
 /**
- * Decides a candidate's request to become the proposer for `term` (Paxos's prepare). A term equal to the replica's
- * promise is rejected, because it was promised to another candidate.
+ * Decides how this replica responds to a replica that asks to become the proposer for `term` (Paxos's prepare). A term
+ * equal to this replica's promise is rejected, because it may have been promised to a different would-be proposer.
  */
 export function judgePrepare({ epoch, promise }: Standing, term: Term): Verdict {
   if (term.epoch !== epoch) return "fenced";

@@ -10,7 +10,9 @@ export interface ClockReading {
    * stays constant until someone sets that wall clock.
    */
   readonly offsetMs: number;
-  /** How far the two clocks may have drifted apart since the measurement. */
+  /**
+   * How far the measured member's wall clock may have drifted from the measuring member's clock since the measurement.
+   */
   readonly doubtMs: number;
 }
 

@@ -22,7 +22,10 @@ const DIGEST_BYTES_MIN = INSTANCE_BYTES + 3;
 const DELTA_BYTES_MIN = INSTANCE_BYTES + 5;
 const ENTRY_BYTES_MIN = 4;
 
-/** Upper bound of a message's bytes before its first digest or delta: format, kind, range, two counts. */
+/**
+ * The most bytes that a gossip message takes besides its digests and deltas: its format, its kind, the range of
+ * instance IDs that its digests cover, and the numbers of its digests and of its deltas.
+ */
 export const HEAD_BYTES_MAX = 2 + 2 * INSTANCE_BYTES + 2 * COUNT_BYTES_MAX;
 
 /** An upper bound on the encoded size of a delta with a single entry, including the delta's header. */

@@ -13,7 +13,10 @@ export interface DetectorOptions {
   readonly samplesMax?: number;
 }
 
-/** Phi is -log10 of the probability that a live member is silent for this long: 8 means one in a hundred million. */
+/**
+ * The values of phi from which a silent member is suspected, and declared down. Phi is -log10 of the probability that a
+ * live member would be silent for as long as this member has been: 8 means one in a hundred million.
+ */
 export const PHI_SUSPECT = 8;
 export const PHI_DOWN = 16;
 
@@ -50,7 +53,10 @@ interface Watch {
   /** When the last heartbeat arrived, on the monotonic clock. Undefined while none has arrived. */
   lastHeardMs: number | undefined;
   readonly intervalsMs: number[];
-  /** Where in `intervalsMs`, a ring buffer, the next interval is written. */
+  /**
+   * `intervalsMs` is a ring buffer of the recent intervals between a member's heartbeats. This is where the next
+   * interval is written.
+   */
   next: number;
   /**
    * The cached mean and standard deviation of `intervalsMs`. They are computed only on demand, because most members are

@@ -5,8 +5,9 @@ import type { Delta, Digest, GossipEntry } from "./messages.js";
 import type { Origin } from "./origin.js";
 
 /**
- * The gossip entries that a peer is missing from one publishing member (`origin`): those above the version `after`. It
- * is 0 if the peer knows nothing of what that member has published since its last restart.
+ * The gossip entries that a peer is missing from one publishing member (`origin`). That member numbers the changes of
+ * its entries, and the peer lacks those with a number above `after`. So `after` is 0 if the peer knows nothing of what
+ * the member has published since its last restart.
  */
 export interface Missing {
   readonly origin: Origin;

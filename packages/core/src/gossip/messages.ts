@@ -75,9 +75,10 @@ export interface Syn {
 
 /**
  * The second message of a gossip round, in response to a `Syn`. `deltas` has the entries that the round's initiator is
- * missing. `digests` says how much the responder knows of two kinds of member: those of which the initiator has newer
- * entries, so that it sends them, and those of which the initiator has an older heartbeat, so that it learns the newer
- * one.
+ * missing. `digests` says how much the responder knows of certain members, for two purposes:
+ *
+ * - If the initiator has newer entries of a member, the digest asks the initiator to send those entries.
+ * - If the initiator has an older heartbeat of a member, the digest tells the initiator the newer one.
  */
 export interface Ack {
   readonly kind: "ack";

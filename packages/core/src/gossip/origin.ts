@@ -114,7 +114,10 @@ export class Origin {
     return this.#entries.values();
   }
 
-  /** The entries above `version`, in version order. */
+  /**
+   * A member numbers each change of the entries that it gossips. This returns the publishing member's entries whose
+   * number is above `version`, in the order of those numbers.
+   */
   after(version: number): GossipEntry[] {
     const found: GossipEntry[] = [];
     for (const entry of this.#entries.values()) if (entry.version > version) found.push(entry);
@@ -147,11 +150,12 @@ export class Origin {
   }
 
   /**
-   * Applies a delta from the same start of the publishing member, and adds the values that changed to `changes`. A
-   * delta that is already known, or that would leave a gap, changes nothing.
+   * Applies a delta: newer key-value entries that this object's member has published by gossip, numbered by `version`.
+   * The delta must come from the same start of that member as the entries already known. The values that changed are
+   * added to `changes`. A delta that is already known, or that would leave a gap in the numbers, changes nothing.
    *
    * Stops before the first invalid entry, and returns what is wrong with it. This node then knows the member's entries
-   * up to the preceding version, and passes on no more than that.
+   * up to the preceding number, and passes on no more than that.
    */
   extend(delta: Delta, changes: Change[], judge: EntryJudge = () => undefined): string | undefined {
     assert(delta.instance === this.instance && delta.boot === this.boot, "a delta is applied to its own incarnation");
@@ -183,9 +187,12 @@ export class Origin {
     const isRight = (entry: GossipEntry): boolean => {
       const said = own.get(entry.version);
       if (said !== undefined) return said.key === entry.key && equalBytes(said.value, entry.value);
-      // The member's own delta has no entry with this entry's version. If that version is beyond the delta's end,
-      // the entry cannot be judged, and is kept. Otherwise it may be an old value of its key, which the member has
-      // replaced since. But if the member lists that key at a lower version, the entry must be false.
+      // `entry` is a gossip entry that this node has stored, and that a faulty member may have falsified on the way.
+      // The list from its publisher has no entry with the same version number. There are three cases:
+      // - The number is beyond the end of that list. `entry` cannot be checked, and is kept.
+      // - The list has the key of `entry` under a lower number. The publisher has not changed that key since, so
+      //   `entry` is false, and is dropped.
+      // - Otherwise `entry` may be an old value that the publisher has replaced since, and is kept.
       return entry.version > last || entry.version < (ownVersions.get(entry.key) ?? Infinity);
     };
     const kept = [...this.#entries.values()].filter(isRight);

@@ -41,10 +41,10 @@ export interface GossipJudge {
    */
   readonly isPossibleBoot: (boot: number) => boolean;
   /**
-   * Called when a peer has gossip entries under this node's own instance ID. `mark` is the value of their entry
-   * {@link START_KEY}, which proves who published them.
+   * Called when a peer has gossip entries under this node's own instance ID. `mark` is the value of the first of those
+   * entries ({@link START_KEY}), a proof of who published them. Returns what the proof shows:
    *
-   * - `copy`: another process that runs on a copy of this data directory.
+   * - `copy`: they come from another process, which runs on a copy of this data directory.
    * - `own`: the proof is from a real start of this very directory, so any entries that this node has not published
    *   were added falsely by another member.
    * - `forged`: the proof is not genuine, so another member has made up the entries.
@@ -81,9 +81,9 @@ export interface News {
    */
   readonly rival: boolean;
   /**
-   * Set if a peer holds false data under this node's instance ID, which is ahead of what this node has published. The
-   * value is the count of starts (`boot`) that this data claims. This node must continue with a higher count (see
-   * `reincarnate`), or peers would ignore what it publishes.
+   * Set if a faulty member has made up gossip in this node's name, and that gossip looks newer than what this node has
+   * really published. The value is the count of starts (`boot`) that the false gossip claims. This node must continue
+   * with a higher count (see `reincarnate`), or peers would ignore what it publishes.
    */
   readonly claimedBoot: number | undefined;
   /** What was invalid in the message; the rest of it was applied. */
@@ -135,14 +135,16 @@ export class GossipState {
     this.#add(this.#self);
   }
 
-  /** This node's own digest. */
+  /**
+   * This node's own gossip digest: its count of starts, its heartbeat, and the number of its latest published change.
+   */
   get self(): Digest {
     return this.#self.digest();
   }
 
   /**
-   * Publishes `value` under `key`. Returns false when this node already publishes this value. @throws RangeError beyond
-   * the limits
+   * Publishes `value` under `key` by gossip. Returns false if this node already publishes this value.
+   * @throws RangeError if the key is invalid, the value is too large, or this node publishes too many entries
    */
   set(key: string, value: Uint8Array): boolean {
     this.#assertEntry(key, value);
@@ -239,8 +241,9 @@ export class GossipState {
     const { items } = fillDigests(this.#digests(turn), budget);
     const next = turn[items.length];
     const from = next === undefined ? 0 : (turn[0] ?? 0);
-    // The range of instance IDs ends just before the first instance whose digest did not fit. So the peer can conclude
-    // that any instance in the range without a digest is unknown to this node.
+    // A gossip message has a size limit, so it may have digests only for the instance IDs in the range from `from` to
+    // `to`. That range ends just before the first instance whose digest did not fit. So the peer can conclude that any
+    // instance in the range without a digest is unknown to this node.
     const to = next === undefined ? INSTANCE_MAX : (next + INSTANCE_MAX) % (INSTANCE_MAX + 1);
     return { kind: "syn", self, from, to, digests: items };
   }
@@ -320,9 +323,12 @@ export class GossipState {
    * `missing` the entries that the peer lacks. Returns this node's digest of that member.
    *
    * `isOfPeer` says that the digest describes the peer itself. If this node has newer entries of the peer than the peer
-   * does, they are forged, or come from a copy of the peer's data directory. The peer is then sent all of them, because
-   * it needs the first one (`START_KEY`) to tell which is the case. The peer might never learn of these entries
-   * otherwise: if they give a false address for it, other members cannot start a gossip round with it.
+   * does, they are forged, or come from a process on a copy of the peer's data directory. The peer is then sent all of
+   * them, because it needs the first one (`START_KEY`) to tell the two cases apart. That entry is a proof which only a
+   * holder of the data directory can create.
+   *
+   * The peer might never learn of these entries otherwise: if they give a false address for it, other members cannot
+   * start a gossip round with it.
    */
   #compare(digest: Digest, news: CollectedNews, missing: Missing[], isOfPeer = false): Digest {
     const { instance, boot, heartbeat, version } = digest;
@@ -334,8 +340,9 @@ export class GossipState {
   }
 
   /**
-   * Whether a peer's gossip digest is about this node, and shows a later start, version or heartbeat than this node has
-   * really published. Then either some member has forged it, or another process runs on a copy of this data directory.
+   * Whether a peer's gossip digest is about this node, and claims more starts, more published changes or a later
+   * heartbeat than this node has really had. Then either some member has forged it, or another process runs on a copy
+   * of this data directory.
    */
   #isClaim({ instance, boot, heartbeat, version }: Digest): boolean {
     const self = this.#self;
@@ -353,9 +360,10 @@ export class GossipState {
     const version = delta.entries.at(-1)?.version ?? 0;
     const mark = delta.entries.find(({ key }) => key === START_KEY)?.value;
     const isClaim = this.#isClaim({ ...delta, version });
-    // Check the entry `START_KEY`, which proves who published the delta, even if the delta is not newer than what
-    // this node has published. A member may also send that entry from an earlier start, to prove that this node's data
-    // directory is an old copy.
+    // `delta` has gossip entries that claim to come from this node. `mark`, the value of their entry `START_KEY`,
+    // proves which process published them. Check it even if the entries are not newer than this node's own (`isClaim`
+    // is false). A member may send the proof of an earlier start on purpose: if that start is genuine, but did not
+    // happen on this data directory, then this directory is an old copy.
     if ((isClaim || mark !== undefined) && this.#judge.start(mark) === "copy") news.rival = true;
     else if (isClaim) news.claimedBoot = Math.max(news.claimedBoot ?? 0, delta.boot);
   }

@@ -46,8 +46,10 @@ export function without(outbox: Outbox, { shard, upTo }: Published): Outbox {
 }
 
 /**
- * Fills in `floor`, the shard's length before the change is first sent, for the changes that lack it. Returns the same
- * array if `floorOf` knows no length for any of them.
+ * Fills in `floor` for the changes in the outbox that lack it. That is the number of pages that the stream's shard has
+ * before the change is first sent to the shard's appender. The change can only land in a later page, so the check that
+ * it is not appended twice can skip the pages up to there. Returns the same array if `floorOf` knows no such number for
+ * any of the changes.
  */
 export function withFloors(outbox: Outbox, floorOf: (shard: string) => number | undefined): Outbox {
   if (outbox.every(({ shard, floor }) => floor !== undefined || floorOf(shard) === undefined)) return outbox;

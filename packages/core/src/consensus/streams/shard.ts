@@ -30,19 +30,19 @@ export interface Anchor {
    */
   readonly start: number;
   /**
-   * All pages up to this number have been written. A few more may exist, because the anchor is not updated for each
-   * page.
+   * All pages of the stream's shard up to this number have been written. A few more may exist, because the register
+   * that stores this number (the shard's *anchor*) is not updated for each page.
    */
   readonly length: number;
 }
 
 /**
- * The TTLs of the registers that make up a shard of a change stream: its pages of changes, and its anchor, which says
- * which page numbers are in use.
+ * The TTLs of the registers that make up a shard of a change stream: its numbered pages of changes, and its *anchor*,
+ * which stores the number of the last page (`length`).
  *
- * The anchor's `length` lags behind, so a few pages above it may exist. They were written within seconds of the
- * anchor's last update. If they expired before the anchor, their numbers would seem free and be used again (I480). So
- * pages live longer than the anchor, by far more than clocks may differ.
+ * The anchor is not updated for each page, so a few pages above `length` may exist, written within seconds of the
+ * anchor's last update. Only their existence shows that their numbers are taken. If they expired before the anchor,
+ * those numbers would be used again (I480). So pages live longer than the anchor, by far more than clocks may differ.
  */
 const ANCHOR_LIFE_MS = limits.streamRetentionMs + 30 * 60_000;
 const PAGE_LIFE_MS = limits.streamRetentionMs + 60 * 60_000;
@@ -136,13 +136,19 @@ function stored(occasion: Occasion, lifeMs: number, write: (writer: Writer) => v
   return { kind: "done", next: { version: occasion.ballot, value, intent: undefined } };
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a page of a change stream from the value of its register.
+ * @throws MalformedError if the bytes are not a page
+ */
 export function decodePage(text: TextCodec, bytes: Uint8Array): Page {
   const reader = readerOf(text, bytes);
   return { atMs: reader.uvarint(), entries: readEntries(reader) };
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes which page numbers a stream's shard has used, from the value of the register that stores them (its anchor).
+ * @throws MalformedError if the bytes are not an anchor
+ */
 export function decodeAnchor(text: TextCodec, bytes: Uint8Array): Anchor {
   const reader = readerOf(text, bytes);
   return { start: reader.uvarint(), length: reader.uvarint() };

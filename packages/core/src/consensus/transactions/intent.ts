@@ -23,7 +23,10 @@ export interface Attempt {
 
 export interface Intent {
   readonly attempt: Attempt;
-  /** The ballot of the operation that stored the intent. It becomes the version of the change. */
+  /**
+   * The ballot of the operation that stored the intent. If the transaction commits a put or a delete of the key, this
+   * ballot becomes the key's version.
+   */
   readonly ballot: Ballot;
   /**
    * The timestamp of the round that stored the intent, which the committed value keeps. The client gets its response
@@ -42,8 +45,9 @@ export interface Intent {
 export interface Verdict {
   readonly attempt: Attempt;
   /**
-   * The ballot of the intent that takes effect at this key, as the transaction's commit names it. An intent of the same
-   * attempt with any other ballot is dropped. If this is undefined, the intent is dropped whatever its ballot.
+   * If the attempt has committed: the ballot of the intent that its commit names for this key. Only that intent is
+   * applied. A delayed duplicate of the attempt's request may store a second intent with another ballot, which is
+   * dropped. Undefined if the attempt has not committed, or is already finished, so that any intent of it is dropped.
    */
   readonly applies: Ballot | undefined;
 }
@@ -53,8 +57,9 @@ export function isSameAttempt(a: Attempt, b: Attempt): boolean {
 }
 
 /**
- * The key's content after its intent is removed. The intent's change is applied if its ballot equals `applies`, and is
- * dropped otherwise.
+ * The key's content after a transaction's intent is removed from it. `applies` is the ballot by which the transaction's
+ * commit names its intent for this key, or undefined if there is no such commit. If that is the ballot of `intent`, the
+ * intent's put or delete takes effect. Otherwise the key keeps its value.
  */
 export function resolved(content: Content, intent: Intent, applies: Ballot | undefined): Content {
   const { ballot, change } = intent;
@@ -64,8 +69,9 @@ export function resolved(content: Content, intent: Intent, applies: Ballot | und
 }
 
 /**
- * Like {@link resolved}, but it also returns the timestamp of the resulting version, which is the intent's if that is
- * applied.
+ * The key's content after a transaction's intent is applied or dropped (see {@link resolved}), together with the
+ * timestamp of that content. That is the intent's timestamp if its put or delete takes effect, and otherwise the one
+ * that the key had.
  */
 export function seenResolved({ content, stamp }: Seen, intent: Intent, applies: Ballot | undefined): Seen {
   const next = resolved(content, intent, applies);
@@ -92,7 +98,10 @@ export function encodeIntent(text: TextCodec, { attempt, ballot, stamp, change }
   return writer.view();
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a transaction's intent from the `intent` field of a register.
+ * @throws MalformedError if the bytes are not an intent
+ */
 export function decodeIntent(text: TextCodec, bytes: Uint8Array): Intent {
   const reader = new Reader(text, bytes);
   const format = reader.u8();

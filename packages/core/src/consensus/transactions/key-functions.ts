@@ -84,8 +84,9 @@ function applyClaim<Argument>(
       // An intent keeps an expired value from being deleted. No condition may be checked against such a value, so wait
       // for the other transaction.
       if (hasExpired(before, occasion.nowMs) || hasExpired(after, occasion.nowMs)) return { kind: "blocked" };
-      // If the condition fails in the same way whether the other transaction commits or aborts, there is no need to
-      // wait for it.
+      // Another transaction has an intent on this key, so the key will have the content `before` if that transaction
+      // aborts, and `after` if it commits. If the operation is rejected in the same way for both, for example by a
+      // failed condition, it need not wait for the outcome.
       const step = run(before);
       const other = step.kind === "refused" ? run(after) : step;
       const failsAnyway =

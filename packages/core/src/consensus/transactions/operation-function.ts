@@ -1,4 +1,7 @@
-/** The operations of `POST /v1/transactions` and of the client, as a function on registers. */
+/**
+ * The operations of a transaction that is sent through `POST /v1/transactions` or the client library, as a function on
+ * registers.
+ */
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { operationKinds, type Operation } from "../../base/transaction.js";
 import { readBallot, writeBallot, type Ballot } from "../ballot.js";

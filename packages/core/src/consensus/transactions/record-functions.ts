@@ -60,9 +60,9 @@ export const BEGIN: RegisterFunction<Proposal> = {
 };
 
 /**
- * The commit point of a transaction: it sets the outcome of a pending attempt, and only the first outcome counts
- * (I370). If that is not a commit, the record also drops its list of keys and is finished, because none of the
- * attempt's intents will be applied.
+ * The commit point of a transaction: it sets the outcome of a pending attempt. If the attempt has an outcome already,
+ * nothing changes (I370). If the new outcome is not a commit, none of the attempt's intents will be applied. The record
+ * then drops its list of keys at once, and gets an expiry, since no more work depends on it.
  */
 export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
   name: "transaction-decide",
@@ -95,8 +95,9 @@ export const FINISH: RegisterFunction<Attempt> = {
 };
 
 /**
- * Turns a transaction that was rejected with exactly this stored response into an aborted one, so that it may begin
- * again. That is safe, because a rejected attempt has changed nothing.
+ * A transaction that was rejected, as by a failed condition, is final: a retry only gets the response that its record
+ * has stored. An aborted one may begin again. This turns a rejected transaction into an aborted one, if its stored
+ * response equals the argument. That is safe, because a rejected attempt has changed nothing.
  */
 export const REOPEN: RegisterFunction<Uint8Array> = {
   name: "transaction-reopen",

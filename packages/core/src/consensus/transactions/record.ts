@@ -98,9 +98,10 @@ export function isSenior(a: Seniority, b: Seniority): boolean {
 }
 
 /**
- * Lowers the priority of a waiting transaction or write that holds no key yet. It cannot be part of a deadlock, and
- * aborts others only so as not to starve. So it counts as slightly younger, and lets transactions that began shortly
- * after it finish.
+ * Lowers the priority of a waiting transaction or write that holds no key yet. When two transactions need the same key,
+ * the one that began earlier aborts the other. But a waiter without keys cannot be part of a deadlock, and aborts
+ * others only so as not to starve. So this moves its start time slightly later. A transaction that began shortly after
+ * the waiter is then allowed to finish.
  */
 export function keyless({ name, firstAtMs }: Seniority): Seniority {
   return { name, firstAtMs: firstAtMs + limits.transactionCourtesyMs };
