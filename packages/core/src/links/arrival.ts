@@ -2,9 +2,9 @@
  * Decides which states a site accepts from another site (I664). The other site has already acknowledged these writes,
  * so this site's limits for clients do not apply, and the bounds here are much wider.
  *
- * Nothing is refused that a client could store, or that a restore could leave behind. Such flaws are harmless: an
- * unreadable change record is treated as missing, the APIs replace a content type that is not valid in an HTTP header,
- * and a member that finds dots of its own which it does not know just stops using that actor.
+ * A client or a restore can leave some flaws in a state. These are accepted, because they are harmless. An unreadable
+ * change record is treated as missing. The APIs replace a content type that is not valid in an HTTP header. And a
+ * member that finds dots of its own which it does not know just stops using that actor.
  */
 import { MalformedError, Reader, type TextCodec } from "../base/bytes.js";
 import { factStampMax } from "../base/hlc.js";
@@ -43,8 +43,8 @@ export class ArrivalRules {
   readonly #most: StateSize;
 
   /**
-   * `siblingsMax` is this site's limit on siblings. Each owner of a key may reach it independently, so a merged state
-   * may have three times as many.
+   * `siblingsMax` is this site's limit on siblings. Each owner of a key may reach it independently, and a key has three
+   * owners by default. So a state from another site may have three times as many.
    */
   constructor(
     readonly text: TextCodec,

@@ -57,8 +57,9 @@ export class FeedReading {
     if (--page.open > 0) return;
     const left: Page[] = [];
     for (const each of this.#pages) {
-      // Combine neighbouring pages of the feed whose keys are all confirmed. Otherwise they would pile up in memory
-      // behind an earlier page with a key that keeps failing.
+      // A change feed is read in pages, each a batch of its entries, and the cursor passes them only in order. So a
+      // page with a key that keeps failing holds up all later pages, and they would pile up in memory. To prevent that,
+      // combine neighbouring pages whose keys the other site has all confirmed.
       if (each.open === 0 && left.at(-1)?.open === 0)
         each.completeMs = Math.max(each.completeMs, (left.pop() as Page).completeMs);
       left.push(each);
@@ -84,8 +85,8 @@ export class FeedReading {
 }
 
 /**
- * Says that one member's change feed has listed a waiting key: on which page, under which number, and with which
- * digest.
+ * Says where one member's change feed has listed a key that is waiting to be sent to the other site: in which page (a
+ * batch of entries that were read together), under which feed number, and with which digest of the key's state.
  */
 export interface Naming {
   readonly feed: FeedReading;
@@ -106,13 +107,17 @@ export interface WaitingKey {
   namings: Naming[];
   failures: number;
   problem: string;
-  /** Whether the key's state was refused, so that sending the same state again would fail again. */
+  /**
+   * Whether the key's last failure was a refusal of its state as too large or invalid, by the other site or by this
+   * site's own check. Sending the same state again would then fail again.
+   */
   isRefused: boolean;
   dueMs: number;
   /**
-   * A key's offer can be a mere question, whether the other site lacks the key's state, with the state itself left to a
-   * later batch. `isAsked` is true if the current offer of this key is such a question. `isWanted` is true once the
-   * other site has said that it lacks the state.
+   * Offering a key normally reserves room for its state, which is sent in the same batch if the other site lacks it. If
+   * the state does not fit into the batch, the key may still be listed, only to find out whether the other site lacks
+   * it. `isAsked` is true if the current offer lists this key in that way. `isWanted` is true once the other site has
+   * said that it lacks the state, which then goes into a later batch.
    */
   isAsked: boolean;
   isWanted: boolean;
@@ -225,7 +230,11 @@ export class Backlog {
     return keys;
   }
 
-  /** Like {@link take}, for a batch of one state that is larger than `bytes`. */
+  /**
+   * Takes one waiting key from the backlog whose state is larger than `bytes`, to be sent in a batch of its own.
+   * `choose` picks it from all such keys that are due. The caller must later pass the key to {@link crossed} or
+   * {@link retry}.
+   */
   takeLarge(
     nowMs: number,
     bytes: number,
@@ -300,9 +309,10 @@ export class Backlog {
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
     if (known === undefined) return void this.#waiting.set(key.name, key);
-    // The key is in the backlog already, and a change feed has listed it again with a size for its state. Normally keep
-    // the larger size, because the merge of the owners' copies may be larger than the copy that was listed last. But
-    // take the new size if the key has failed or was written again, since the state may have shrunk.
+    // The key is in the backlog already, and a change feed has listed it again with a size for its state. That size
+    // decides which batch the state fits into. Normally keep the larger size, because the merge of the owners' copies
+    // may be larger than the copy that was listed last. But take the new size if the key was written again, or if
+    // sending it has failed before, since the state may have shrunk.
     const isNewer = key.namings.some((a) => known.namings.some((b) => a.feed === b.feed && a.number > b.number));
     known.bytes = known.failures > 0 || isNewer ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
@@ -310,8 +320,9 @@ export class Backlog {
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {
-        // The same change feed has already listed this key on an earlier page. The feed's cursor cannot pass that page
-        // until the other site has confirmed the key, so the later page need not wait for the key too.
+        // One change feed has listed this key twice, in two pages (batches of its entries). The feed's cursor passes a
+        // page only when the other site has confirmed all keys in it. The earlier page already holds the cursor back
+        // until this key is confirmed, so the key is counted as done in the later page.
         if (naming.number > other.number) {
           other.number = naming.number;
           other.after = naming.after;

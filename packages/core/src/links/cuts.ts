@@ -29,9 +29,9 @@ export class Cuts {
   windowBytes: number = WINDOW_BYTES.first;
   #lastName: string | undefined;
   /**
-   * Set after a connection broke before a state of `bytes` had arrived. It also has that connection's window,
-   * round-trip time and duration. States of that size or more are held back until a connection is better than that one,
-   * or until the time `trialMs`.
+   * Set after a link's connection broke before a state of `bytes` had arrived. The other fields are that connection's
+   * window, round-trip time and duration. States of that size or more are not sent until the time `trialMs`, or until a
+   * connection is clearly better in any one of those three measures.
    */
   #limit: (Quality & { readonly bytes: number; readonly trialMs: number }) | undefined;
   #trials = 0;
@@ -47,9 +47,10 @@ export class Cuts {
     this.windowBytes = Math.max(WINDOW_BYTES.least, Math.min(2 * WINDOW_BYTES.first, windowBytes));
     if (large === undefined) return;
     const neededMs = ((endMs - large.beganMs) * large.bytes) / Math.max(large.confirmedBytes, quality.windowBytes);
-    // The connection has ended while a large state was being sent. Hold back states of that size only if this one would
-    // have needed longer than the whole connection lasted, or has now failed twice in a row. Otherwise its transfer may
-    // just have begun shortly before the end.
+    // The link's connection has ended while a large state was being sent. Postpone states of that size until there is a
+    // better connection, or a later trial. But do so only if this state would have needed longer than the whole
+    // connection lasted, or has now failed twice in a row. Otherwise its transfer may just have begun shortly before
+    // the end.
     if (neededMs > quality.ageMs || large.name === this.#lastName) {
       const trialMs = endMs + Math.min(TRIAL_MS.last, TRIAL_MS.first * 2 ** this.#trials++);
       this.#limit = { ...quality, bytes: Math.min(large.bytes, this.#limit?.bytes ?? Infinity), trialMs };

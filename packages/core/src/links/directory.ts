@@ -15,8 +15,9 @@ export interface ToldInstance {
    */
   readonly hops: number;
   /**
-   * The name of the site to which this node instance belongs. It is empty for the sending site's own members (`hops` is
-   * 0), because the receiver has its own name for that site.
+   * Linked sites tell each other to which site each known node belongs. This is the name of the site of the node
+   * `instance`. It is empty if that node is a member of the site that sends the message, because the receiver has its
+   * own name for that site.
    */
   readonly site: string;
 }
@@ -54,7 +55,10 @@ export function writeTold(writer: Writer, { instance, hops, site }: ToldInstance
   if (hops > 0) writer.string(site);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes one entry of the message in which a linked site tells to which site each node belongs.
+ * @throws MalformedError if the entry is cut off, or its site's name is invalid
+ */
 export function readTold(reader: Reader): ToldInstance {
   const instance = reader.u48();
   const hops = reader.u8();

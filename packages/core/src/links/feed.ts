@@ -39,16 +39,23 @@ export const feedCursor = fields({
   reached: feedNumber,
   /**
    * `end` is the last number that the change feed had when it was read up to this cursor. `mark` is the random number
-   * that the feed's member had drawn when its process started. Both come back with the cursor when the other site
-   * resumes. A member that does not recognize them must be running on an old copy of its data directory.
+   * that the feed's member had drawn when its process started. For each of its recent starts, a member keeps on disk
+   * that random number, and the last feed number that it has served. Both values come back with the cursor when the
+   * other site resumes. If they are not in the member's own list, it must be running on an old copy of its data
+   * directory.
    */
   end: feedNumber,
   mark: u48,
-  /** How many entries have been read since the feed was last read from its beginning. */
+  /**
+   * How many entries of the change feed the sending site has read up to this cursor. The link's status uses it to
+   * estimate how many keys are left to send.
+   */
   count: mapped(u48, (count: number) => Math.min(count, 2 ** 47), Number),
   /**
    * The ranges of feed numbers beyond the cursor's number, `reached`, that were already replicated. If there are any,
-   * the cursor's `end` and `mark`, which identify a read of the feed, come from the read that got furthest.
+   * they come from reading the feed further than `reached`. The cursor's `end` and `mark`, by which a member checks
+   * that it has really served what the cursor claims, are then those of the furthest read, so that the check covers
+   * these ranges too.
    */
   spans: unsent<readonly Span[]>(),
 });

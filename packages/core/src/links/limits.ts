@@ -21,8 +21,9 @@ export const linkLimits = {
    */
   frameBytesMax: 64 * KIB,
   /**
-   * The maximum size of a message between linked sites. A message that contains states may be larger, because their
-   * size was announced when their keys were offered.
+   * The maximum size of a message between linked sites. A message that contains states may be larger. The offer of
+   * their keys has announced their size, so the receiver has reserved memory for them, and checks them against that
+   * amount.
    */
   messageBytesMax: 2 * MIB,
   /** A batch has at most `batchKeysMax` keys and `batchBytesMax` bytes, unless it consists of a single larger state. */

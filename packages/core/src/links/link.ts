@@ -52,8 +52,9 @@ export interface Pairing {
   readonly own: LinkSide;
   readonly other: LinkSide;
   /**
-   * Identifies the token with which the calling site has connected under this pairing, by the time at which that token
-   * was set (`LinkTerms.tokenAt`).
+   * The time at which the link's token was set (`LinkTerms.tokenAt`), for the token with which the calling site has
+   * connected under this pairing. It shows whether the present token is already in use. If so, the inviting site
+   * refuses a different cluster that presents it.
    */
   readonly tokenAt: number;
 }
@@ -83,9 +84,10 @@ export interface SiteLink extends Partial<LinkParts> {
 }
 
 /**
- * A link's `mergeAt` is the time at which an operator last allowed the sites to pair anew and merge their existing
- * data. It has this value if an application, rather than an operator, has created the link for buckets that already
- * contain data. The value is lower than any real timestamp, so such a link never replaces an existing pairing.
+ * A special value for a link's `mergeAt`, which is otherwise the time at which an operator last allowed the sites to
+ * pair anew and merge their existing data. It is used if an application that embeds a node, rather than an operator,
+ * has created the link for buckets that already contain data. Only a `mergeAt` later than the one in the stored pairing
+ * replaces that pairing. This value is lower than any real timestamp, so it allows just the first pairing.
  */
 export const FIRST_MERGE = 1;
 
@@ -138,9 +140,10 @@ export function sourcesOf({ terms, sources }: SiteLink, bucket: string): string 
 type Named = Narrowing & Pick<LinkTerms, "name">;
 
 /**
- * Checks a bucket that has two links at this site: `invited`, to which another site connects, and `called`, which this
- * site opens. `invited` must be at least as narrow (in prefix and direction) as `called`. Otherwise it could bring
- * changes here that can't be passed on over `called` (I1074).
+ * Checks a bucket that this site replicates over two links. This site is the inviting site of the link `invited`, and
+ * the calling site of the link `called`. Every change that arrives over `invited` must be able to travel on over
+ * `called` (I1074). So the key prefix of `invited` must lie within that of `called`, and if `called` is read-only,
+ * `invited` must be too. Returns an error text otherwise.
  */
 export function widerProblem(bucket: string, invited: Named, called: Named): string | undefined {
   if (isWithin(invited, called)) return undefined;

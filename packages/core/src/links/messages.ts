@@ -20,12 +20,13 @@ import { linkLimits } from "./limits.js";
 import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting } from "./pairing.js";
 import { parseLike } from "./shapes.js";
 
-/** The name of the WebSocket subprotocol, on which both transports agree before the first frame. */
+/** The name of the WebSocket subprotocol for links, on which the two sites agree when they open a connection. */
 export const LINK_PROTOCOL = "kvorum-link.1";
 
 /**
  * The revision of the link protocol, which each site states in its greeting. Revision 1 is release 0.3. Revision 2 adds
- * the messages `piece`, `got` and `held`, and the spans of cursors.
+ * the messages `piece`, `got` and `held`. It also lets a cursor list later ranges of its change feed that are already
+ * replicated (`spans`).
  */
 export const LINK_REVISION = 2;
 
@@ -88,8 +89,10 @@ const messages = {
      */
     bodies: list(blob, batchKeysMax),
     /**
-     * The digests of those states in this message that a majority of their owners at the sending site have on disk.
-     * After storing them, the receiving site need not offer these states back.
+     * The digests of those states in this message that a majority of their owners at the sending site have on disk. A
+     * state that the receiving site stores appears in that site's own change feeds, so it would normally be offered
+     * back. That is needless for these states, because an offer only asks whether a majority of the owners has the
+     * state.
      */
     kept: mapped(
       list(u64, batchKeysMax),
@@ -110,8 +113,9 @@ const messages = {
       /** The instance ids of nodes that are no longer members of the sending site. Their cursors can be dropped. */
       gone: list(u48, cursorsMax),
       /**
-       * All writes that the sending site acknowledged before this time have been replicated. It is on the sender's
-       * monotonic clock, or 0 if unknown.
+       * All writes that the sending site acknowledged to its clients before this time have been replicated, so the
+       * receiving site can report how up to date it is. The time is on the sender's monotonic clock, which the receiver
+       * relates to its own by the sender's `saved` messages. It is 0 if unknown.
        */
       completeMs: u48,
       keysLeft: u48,
@@ -177,8 +181,10 @@ export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] 
 }
 
 /**
- * Writes the spans of all cursors. They come last in a message, because release 0.3 does not know them and does not
- * look there. Each bound is encoded as its distance from the previous bound, or as 0 and the full number.
+ * A cursor in a change feed may list `spans`: later ranges of feed numbers that are already replicated. This writes
+ * those ranges for all cursors. They come last in a message, because release 0.3 does not know them and does not look
+ * there. The start and the end of a range are each encoded as the distance from the number written before, or as 0
+ * followed by the full number.
  */
 function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
   if (cursors.every(({ spans }) => spans === undefined)) return;

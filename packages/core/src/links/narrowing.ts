@@ -9,11 +9,14 @@ import { linkLimits } from "./limits.js";
 export interface Narrowing {
   /** Only keys that begin with this prefix are replicated, with all their items. */
   readonly prefix: string;
-  /** If true, changes are replicated only from the inviting site to the calling site. */
+  /** If true, the link replicates in one direction only: from the inviting site to the calling site. */
   readonly readOnly: boolean;
 }
 
-/** A link's restrictions as they appear in an operator's command or in a status report, where they may be missing. */
+/**
+ * A link's restrictions, to a key prefix and to one direction, as they appear in an operator's command or in a status
+ * report. There, either may be missing.
+ */
 export interface GivenNarrowing {
   readonly prefix?: string | null | undefined;
   readonly readOnly?: boolean | undefined;

@@ -47,14 +47,14 @@ export class Pace {
       this.#confirmedBytes += bytes;
       // With the smallest window, this site cannot be congesting the connection. So a slow confirmation now means that
       // the network path has become longer or a disk slower, and sending less would not help. Raise the round-trip
-      // estimate instead.
+      // estimate instead. The window is sized to what arrives within a few round trips, so that lets it grow again.
       if (window === WINDOW_BYTES.least) this.roundTripMs = Math.max(this.roundTripMs, tookMs / 2);
       const rate = (this.#confirmedBytes - before) / tookMs;
       const spanMs = SPAN.roundTrips * this.roundTripMs + SPAN.ms;
       if (tookMs > 0.7 * spanMs) this.bytesPerSecond = 1_000 * rate;
       // The window shrinks only after a slow confirmation: a low throughput with a quick confirmation just means that
-      // little was sent. The window grows gradually, because a connection may allow short bursts above its sustained
-      // rate.
+      // little was sent. The window grows by at most twice the confirmed bytes. A connection may let a short burst
+      // through far faster than it can sustain, and a window sized to that rate would overload it.
       const next =
         tookMs > spanMs
           ? Math.min(window, Math.max(rate * spanMs, window - bytes / 2))

@@ -7,7 +7,10 @@ import { WIDE, type Narrowing } from "./narrowing.js";
 
 export interface Greeting extends Narrowing {
   readonly side: LinkSide;
-  /** The sender's name for the link, which is also its name for the receiving site. */
+  /**
+   * The name that the greeting's sender has given the link. A site names each link after the site at its other end, so
+   * this is also what the sender calls the greeting's receiver.
+   */
   readonly name: string;
   readonly isPaired: boolean;
   readonly resyncs: number;
@@ -68,13 +71,16 @@ export function pair(link: SiteLink, cluster: string, { side: other, isPaired }:
     return fresh;
 
   const isSameCluster = other.cluster === known.other.cluster;
-  // An application that starts on a copy of its data directory from before the link existed creates the link again. It
-  // also asks automatically for its existing keys to be merged with this site's (`FIRST_MERGE`). No person has decided
-  // to bring that old data back, so the new link must not replace the pairing (I656).
+  // An application that embeds a node can declare a link in its options, and creates it at startup if it is missing. If
+  // its buckets have keys then, it also asks for them to be merged with the other site's (`FIRST_MERGE`). Here the same
+  // cluster is paired already under another link id, so the calling site has probably started on a copy of its data
+  // directory from before the link existed. No person has decided to bring that old data back, so the new link must not
+  // replace the pairing (I656).
   if (isSameCluster && other.link !== known.other.link && other.mergeAt === FIRST_MERGE)
     return diverged("the calling site has made the link again with keys in its buckets, as on an old copy of its data");
-  // The calling site has created a new link, without asking to merge existing data, which it can only do for empty
-  // buckets. So it has no old data to bring back, and a new pairing is safe.
+  // The calling site has created a new link, and has not asked to merge existing data. Such a link can be created only
+  // for empty buckets. So the calling site has no old values that this site may have deleted since, and a new pairing
+  // is safe.
   if (!isCalling(link) && !isPaired && other.link !== known.other.link) return fresh;
   if (known.own.cluster !== cluster) return diverged(`${siteText(link, true)} was restored from a backup`);
   if (!isSameCluster) return diverged(`${siteText(link, false)} was restored from a backup, or is another cluster`);

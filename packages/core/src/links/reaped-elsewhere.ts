@@ -9,12 +9,17 @@ import { merge } from "../versions/merge.js";
 import { isExpired } from "../versions/sibling.js";
 
 /**
- * Returns the state that has `arrived`, with its version vector extended to cover the tombstones and expired versions
- * in `held` that the sending site has already reaped. Merging the result then removes them.
+ * `arrived` is a key's state from the inviting site of a read-only link, and `held` is this site's state of that key. A
+ * state from that site normally knows every version that it has sent here before. So if `arrived` has a new version,
+ * and does not know a tombstone or an expired version in `held`, that site is taken to have reaped it.
+ *
+ * Returns `arrived` with its version vector extended to cover those reaped versions, so that merging the result removes
+ * them here too.
  */
 export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number): KeyState {
-  // The state from the other site has no version that is new here. So it may just be an old state that arrives late,
-  // and does not show that the other site has reaped this site's tombstones. They must stay.
+  // If the state from the other site has no version that is new here, it may just be an old state that arrives late.
+  // That would explain why it does not know this site's tombstones, without the other site having reaped them. So they
+  // must stay.
   if (arrived.siblings.every(({ dot }) => held.vector.covers(dot))) return arrived;
   const reaped = held.siblings.filter(
     (each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot),
@@ -25,8 +30,10 @@ export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number
 
 /**
  * Whether merging would let the tombstone in this site's state, `held`, hide the live value in the state that has
- * `arrived` from another site. `replacingReaped` cannot prevent that if the tombstone's clock covers the value (as
- * after another link's `--merge`), or if the tombstone wins by last-write-wins.
+ * `arrived` over a read-only link. Normally `replacingReaped` prevents that, by removing tombstones that the other site
+ * has already reaped. It cannot if the tombstone wins by last-write-wins, or if the tombstone's clock covers the value.
+ * The latter can happen if the other site has got the deleted value back, by merging its data with that of a third site
+ * (the option `--merge` of a link).
  */
 export function isHiddenBy(held: KeyState, arrived: KeyState, mode: ConflictMode, nowMs: number): boolean {
   return !isDead(arrived, nowMs) && isDead(merge(held, arrived, mode), nowMs);

@@ -3,7 +3,9 @@
  * a link has *released* the tombstones of one change feed for reaping (I648).
  *
  * A number is released when the other site has confirmed it twice, with at least the link's setting `keepDeletes`
- * between the two times. So nothing is released while that site is unreachable, or after it has lost data.
+ * between the two times. So nothing is released while that site is unreachable. And if that site loses data within the
+ * period, it falls back to a lower number and does not confirm a second time, so the tombstones can still be sent
+ * again.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
@@ -21,8 +23,9 @@ export interface Release {
   readonly pass: number;
   readonly released: Confirmed;
   /**
-   * The tombstones up to a feed number may be reaped only when the other site has confirmed that number twice, some
-   * time apart. These are the numbers that it has confirmed once so far, the oldest first.
+   * The feed numbers that the other site has confirmed once so far, the oldest first. The tombstones up to such a
+   * number may be reaped only when that site confirms it again after the link's `keepDeletes` period. Until then they
+   * can be sent again, in case that site loses data.
    */
   readonly pending: readonly Confirmed[];
 }
@@ -30,8 +33,9 @@ export interface Release {
 export const NO_RELEASE: Release = { pass: 0, released: { number: 0n, atMs: 0 }, pending: [] };
 
 /**
- * A feed number that the other site has confirmed is remembered for the link's `keepDeletes` period, after which its
- * tombstones may be reaped. At most this many numbers are remembered in each period, which keeps the stored list short.
+ * When the other site confirms a feed number, this site remembers that for the link's `keepDeletes` period. Afterwards
+ * the tombstones up to that number may be reaped. At most this many numbers are remembered in each period, which keeps
+ * the stored list short.
  */
 export const STEPS = 8;
 
@@ -44,9 +48,10 @@ export function isBehind({ pass, released }: Release, saved: Cursor): boolean {
 }
 
 /**
- * Advances the feed number up to which the tombstones of a change feed may be reaped, after the other site has
- * confirmed the cursor `saved`. It advances to a number that `saved` includes, and that the other site first confirmed
- * at least `keepMs` ago. Returns `release` itself if nothing changes.
+ * `release` stores up to which feed number the tombstones of a change feed may be reaped. This advances it, after the
+ * other site has confirmed the cursor `saved`. The new number is one that `saved` includes, and that the other site
+ * first confirmed at least `keepMs` ago. That delay keeps recent deletes available in case the other site loses data.
+ * Returns `release` itself if nothing changes.
  */
 export function afterConfirming(release: Release, saved: Cursor, nowMs: number, keepMs: number): Release {
   if (saved.pass < release.pass) return release;

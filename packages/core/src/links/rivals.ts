@@ -12,9 +12,10 @@ export function areRivals(a: SiteLink, b: SiteLink): boolean {
 }
 
 /**
- * Returns the link that is used instead of `link`, if any. It is chosen from the links that conflict with `link` (its
- * rivals, such as one with the same name): one that has a pairing, or else a newer one. A link that has a pairing is
- * never replaced, because a majority of the members have stored that pairing.
+ * Two links of this site cannot both be used if, for example, they have the same name. Among the links that exclude
+ * `link` in this way, this returns the one that is used instead of it, if any: one that has a pairing, or else a newer
+ * one. A link that has a pairing is never replaced. It may be replicating already, and is known to a majority of the
+ * members, which stored the pairing first.
  */
 export function successorOf(link: SiteLink, all: readonly SiteLink[]): SiteLink | undefined {
   if (link.pairing !== undefined) return undefined;

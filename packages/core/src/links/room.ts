@@ -11,8 +11,8 @@ export interface Claim {
   /** Called when the memory has been granted. */
   readonly run: () => void;
   /**
-   * Asks the link to give this memory up, because it has held it for too long, and another link's batch is waiting for
-   * the same part of the budget.
+   * Asks the link to free the memory that this request was granted. It is called when the link's batch has held that
+   * memory for too long, and a batch of another link is waiting for it.
    */
   readonly evict: () => void;
 }
@@ -20,14 +20,15 @@ export interface Claim {
 interface Lane {
   readonly rule: (typeof LANES)[number];
   /**
-   * The requests for memory (claims) that this part of the budget has granted, each with the time at which it was
-   * granted.
+   * A lane is one part of the memory budget that all links of a node share. These are the requests for memory that this
+   * lane has granted, each with the time at which it was granted.
    */
   readonly claims: Map<Claim, number>;
   bytes: number;
   /**
-   * Each lane (a part of the links' memory budget) grants one request for memory beyond its size, so that even a batch
-   * larger than the whole lane can run. This is that request. It is not counted in `bytes`.
+   * The memory that all links share for their batches of keys is divided into lanes, each of a fixed size. A lane may
+   * be overdrawn by one request, so that even a batch larger than the whole lane can be sent. This is that request, if
+   * there is one. It is not counted in `bytes`.
    */
   beside: Claim | undefined;
   /**
@@ -43,14 +44,15 @@ interface Lane {
  */
 interface Habit {
   /**
-   * Each lane, or part of the links' memory budget, limits how long a batch may hold memory. For each lane, this is the
-   * size from which this link's batches are expected to take longer than that, and so must use a lane for slower
-   * batches.
+   * The links' memory budget is divided into lanes, and each lane limits how long a batch of keys may hold its memory.
+   * This has one size in bytes for each lane. A batch of this link with that size or more is expected to exceed the
+   * lane's time limit, and so must use a lane with a longer one.
    */
   readonly limits: number[];
   /**
-   * The throughput of the link's last batch: its size, divided by how long it held its memory. It is 0 if the batch
-   * held the memory for longer than the shortest time limit in `LANES`.
+   * The throughput of the link's last batch of keys: its size, divided by how long it held its part of the memory that
+   * all links share. Links with a higher throughput are served first in the part of that memory which is reserved for
+   * quick batches. It is 0, the lowest priority, if the batch took longer than that part allows (`LANES[0].stayMs`).
    */
   bytesPerMs: number;
   /**
@@ -151,8 +153,9 @@ export class Room {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        // Grant memory to the waiting requests. The lanes (parts of the budget) for slow batches serve them in the
-        // order of arrival. In the lane for the fastest batches, the links with the highest throughput go first.
+        // Grant memory to the links' batches of keys that are waiting for it. The memory is divided into lanes, by how
+        // long a batch may hold it. The lanes with long time limits serve the batches in the order of arrival. In lane
+        // 0, which has the shortest limit, the links with the highest throughput go first.
         for (const lane of this.#lanes) lane.isAwaited = false;
         for (const claim of this.#waiting) this.#place(claim, 1);
         const rate = ({ link }: Claim): number => this.#habitOf(link).bytesPerMs;
@@ -182,9 +185,10 @@ export class Room {
   }
 
   /**
-   * Chooses the lane (a part of the memory budget) that can grant this request for memory: among those from index
-   * `fromLane` on, the one for the slowest batches. A full lane can still grant one request beyond its size (`beside`),
-   * but a link may use that exception in only one lane at a time.
+   * Chooses the lane that grants this request for memory. The lanes are the parts of the links' memory budget, sorted
+   * by how long a batch may hold memory in them. Among those from index `fromLane` on that have room, this takes the
+   * one with the longest time limit, which leaves the earlier lanes free for quick batches. A full lane can still grant
+   * one request beyond its size (`beside`), but a link may use that exception in only one lane at a time.
    */
   #laneFor(claim: Claim, fromLane: number): Lane | undefined {
     const isBeside = this.#lanes.some(({ beside }) => beside !== claim && beside?.link === claim.link);

@@ -7,7 +7,10 @@ import { equalBytes } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
 
 const TAG_BYTES = 16;
-/** The label from which the encryption key is derived, so that it differs from all other uses of the members' key. */
+/**
+ * A link's token is encrypted with a key that is derived from this label and from the secret key that all members of
+ * the cluster share. The label makes the derived key differ from all other uses of that secret.
+ */
 const PURPOSE = /* @__PURE__ */ asciiOf("kvorum link token");
 
 /**

@@ -6,13 +6,16 @@
 
 const TAG_CHARS = 8;
 /**
- * The maximum number of sites in a bucket's chain of sources. The chains of all buckets of a link must fit into one
- * fact.
+ * A linked bucket takes its settings from the inviting site, which may take them from a further site, and so on. The
+ * bucket's *sources* are the list of those sites. This is the most sites in one list, because the lists of all buckets
+ * of a link must fit into one fact.
  */
 const SITES_MAX = 15;
 
 /**
- * The chain of sources that this site reports to the sites that call it: its own chain, with its own cluster appended.
+ * A bucket's *sources* list the sites through which its settings have come, so that a cycle of links can be detected.
+ * This returns the list that this site reports to the sites that take the settings from it: its own list, with its own
+ * cluster appended.
  */
 export function sourcesThrough(sources: string, cluster: string): string {
   return (sources + tagOf(cluster)).slice(-SITES_MAX * TAG_CHARS);

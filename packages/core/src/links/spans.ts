@@ -14,8 +14,8 @@ export interface Span {
 }
 
 /**
- * Merges `spans`, which may overlap, into a sorted list. Spans that end at or before the feed number `after` are
- * dropped.
+ * Merges `spans`, ranges of feed numbers that may overlap, into a sorted list of separate ranges. Those that end at or
+ * before the feed number `after` are dropped.
  */
 export function united(spans: readonly Span[], after: bigint): Span[] {
   const all: Span[] = [];
@@ -28,7 +28,7 @@ export function united(spans: readonly Span[], after: bigint): Span[] {
   return all;
 }
 
-/** Returns the parts of `whole` that none of the `holes` covers. */
+/** Returns the parts of `whole`, a range of feed numbers, that none of the ranges in `holes` covers. */
 export function without(whole: Span, holes: readonly Span[]): Span[] {
   const left: Span[] = [];
   let { after } = whole;
