@@ -17,15 +17,19 @@ import { renamed } from "./renaming.js";
 export interface CopyTarget {
   /** The version vector of the key to which the copies are written. */
   readonly vector: VersionVector;
-  /** Whether the key's present versions remain as siblings of the copies. */
+  /**
+   * An import or an undo writes copies of earlier versions to a key. This says whether the key's present versions
+   * remain as siblings of those copies, instead of being replaced.
+   */
   readonly keepsOthers: boolean;
   readonly changes?: ChangesSetting | undefined;
 }
 
 export interface VersionCopy {
   /**
-   * The history for a version that an import or an undo writes: the original's vector clock, with made-up dots in place
-   * of the real ones. It must be added to the context of the write that stores the copy. No real version has one of
+   * For a copy of a version that an import or an undo writes: the original's vector clock, with made-up dots in place
+   * of the real ones. It must be added to the context of the write that stores the copy. The copy's clock then includes
+   * these dots, from which a merge learns which earlier writes the copies have in common. No real version has one of
    * these dots, so that context replaces no additional version.
    */
   readonly past: VersionVector;
@@ -48,18 +52,22 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
 }
 
 /**
- * An import or an undo writes copies of versions, and gives the writes in their history made-up dots. This chooses the
- * lifetime (the group of actors) for those dots.
+ * An import or an undo writes copies of versions, and gives made-up dots to the writes that the originals had seen.
+ * This chooses the lifetime (the group of actors) for those dots.
  *
  * If the same versions are imported twice as siblings, they get the same lifetime, so that a merge counts their changes
- * once. Copies that replace the key's versions need a new lifetime. Their clocks will cover all dots that the key has
- * had, so with old dots each copy would seem to have seen the changes of the others.
+ * once.
+ *
+ * Copies that replace the key's versions need a new lifetime. To replace those versions, each copy's clock must cover
+ * all dots that the key has had, including all of an earlier import. If the copies used those dots again, each would
+ * seem to have seen the changes of the others.
  */
 function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTarget, hashing: Hashing): Lifetime {
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();
   const earlier = vector.lifetimes.filter(({ instance }) => instance === COPIED_INSTANCE);
   const same = keepsOthers ? earlier.findLast((each) => each.birth === birth) : undefined;
-  // A new lifetime gets a higher `boot` number than those of the key's earlier imports. A vector clock that grows too
-  // large is pruned, starting with the lowest `boot` numbers, so the newest import's dots are dropped last.
+  // Each import or undo makes up a lifetime for the dots of its copies. A new one gets a higher `boot` number than
+  // those of the key's earlier imports. A vector clock that grows too large is pruned, starting with the lowest `boot`
+  // numbers. So the newest import's dots, which a merge of its copies still needs, are dropped last.
   return { boot: same?.boot ?? (earlier.at(-1)?.boot ?? 0) + 1, birth };
 }

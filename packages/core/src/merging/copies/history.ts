@@ -45,8 +45,10 @@ export function historiesOf(versions: readonly MergeVersion[], hashing: Hashing)
 }
 
 /**
- * Turns exported versions back into input for a merge. Undefined unless each has its own history, and all come from one
- * read. A value that was edited after the export has changes that no record mentions, and a merge could lose them.
+ * Turns exported versions back into input for a merge. Each needs its `history`: the vector clock and change record
+ * that were exported with it, and a hash that ties them to its value. Undefined if a history is missing, if the
+ * versions do not all come from one read, or if a hash is wrong. A wrong hash means that the value may have been edited
+ * after the export. It then has changes that no record mentions, and a merge could lose them.
  */
 export function withHistories(given: readonly Exported[], hashing: Hashing): MergeVersion[] | undefined {
   const versions: MergeVersion[] = [];
@@ -63,8 +65,9 @@ export function withHistories(given: readonly Exported[], hashing: Hashing): Mer
       const changes = reader.blob();
       reader.finish();
       if (!equalBytes(own, (family ??= own)) || vectorBytes(past) > sharedLimits.vectorBytesMax) return undefined;
-      // Any dot and timestamp will do here. An exported record names all its dots and times explicitly, and never
-      // refers to the version's own.
+      // A merge needs a dot and a timestamp for each version, but any will do for an exported one. A change record
+      // normally has placeholders for its version's dot and timestamp. An exported record has none, because it spells
+      // out all its dots and times.
       const dot = { actor: { instance: 0, boot: 0, birth: versions.length, chain: 0 }, n: 1 };
       versions.push({ value, contentType, changes, dot, clock: past.with(dot), stamp: versions.length as Stamp });
     } catch (error) {

@@ -40,16 +40,20 @@ export interface Renamed {
 }
 
 /**
- * Limits on the number of actors and dots in imported histories. An import file may be forged, and must not cause
- * unbounded work.
+ * Limits on the number of actors and dots in the vector clocks and change records of imported versions. An import file
+ * may be forged, and must not cause unbounded work.
  */
 const ACTORS_MAX = 8_192;
 const DOTS_BEYOND_BYTES = 65_536;
 
 /**
- * The artificial first event in the history of an imported or restored version. In a change record, an empty list of
- * dots means "before all writes", and the copy has this event in its place. Otherwise the copy and a version that knows
- * nothing of the import would seem to have started from the same empty key, and a merge would add up their counters.
+ * A made-up first write, which precedes all other writes in the clocks of imported or restored versions. In a change
+ * record, an empty list of dots means "before all writes". In the record of an imported version, this dot replaces each
+ * such empty list.
+ *
+ * Otherwise the imported version and a version that knows nothing of the import would seem to have started from the
+ * same empty key. A merge would then take each counter's whole value for new increments, and add the two values,
+ * although both may include the same increments.
  */
 function startOf({ boot, birth }: Lifetime): Dot {
   return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
@@ -70,9 +74,9 @@ export function renamed(
   const clocks = versions.map(({ clock }) => clock);
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
-  // A version is plain if it tells a merge nothing about what its write has changed. If all are, there is no history
-  // worth copying. A put without a read is not plain even without a change record, because it is known to have
-  // overwritten its counters.
+  // `isPlain` is true for a version that tells a merge nothing about what its write has changed. If that holds for all
+  // versions, their clocks and records are not worth exporting or importing. A put without a read tells something even
+  // without a change record, because it is known to have overwritten its counters.
   const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
@@ -107,15 +111,18 @@ export function renamed(
 interface Column {
   readonly actor: Actor;
   readonly seen: readonly number[];
-  /** Whether one of the versions' change records has a dot of this actor. */
+  /** Whether `actor` appears in the change record of one of the versions that are being exported or imported. */
   readonly isNamed: boolean;
 }
 
 /**
- * Lists the actors in all the versions' clocks and change records, sorted. Undefined if there are too many.
+ * Lists, sorted, the actors in the clocks and change records (`roots`) of the versions that are being exported or
+ * imported. Undefined if there are more than `ACTORS_MAX`, or if the records name far more dots than their size
+ * explains.
  *
- * A vector clock is run-length encoded: consecutively numbered actors with equal counters take one entry. Only the
- * first actor of each such run is listed, unless a change record mentions the others.
+ * A vector clock is run-length encoded: consecutively numbered actors with equal counters take one entry. A merge
+ * cannot tell such actors apart, and there may be very many. So only the first actor of each run is listed, unless a
+ * change record mentions the others.
  */
 function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): Column[] | undefined {
   const named = new Set<Actor>();
@@ -147,10 +154,15 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
 }
 
 /**
- * Selects the actors to keep when the versions' clocks are renamed for an import or an undo. The actors that change
- * records mention are kept. Any other actor matters only if two versions share writes of it that a third lacks, so that
- * the two have a later common ancestor. It is left out if a kept actor has the same counters in all versions. So clocks
- * do not grow when a copy is copied again.
+ * An import or an undo writes copies of versions, whose clocks have made-up actors in place of the real ones. This
+ * selects the real actors that need such a replacement:
+ *
+ * - Those that a change record mentions.
+ * - Those of which two versions have seen writes that a third lacks. They show that the two have a later common
+ *   ancestor. But such an actor is left out if a selected one has the same counters in all versions, and so shows the
+ *   same.
+ *
+ * All other actors are left out, so clocks do not grow when a copy is exported and imported again.
  */
 function neededOf(columns: readonly Column[]): Column[] {
   const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
@@ -180,8 +192,9 @@ function newestIn(root: ChangeNode): number {
 }
 
 /**
- * Renames the actors in a change record. The actors keep their order, and their events keep their numbers, because the
- * receipts of increments depend on both.
+ * Replaces the actors in a change record by made-up ones, for an export, an import or an undo. The actors keep their
+ * order, because a merge that finds an increment twice keeps the one of the first actor. Each dot keeps its counter,
+ * because the receipts of increments contain those counters, and are copied unchanged.
  */
 class Names {
   readonly #actors: ReadonlyMap<string, Actor>;
@@ -212,9 +225,9 @@ class Names {
         since: this.since(provenance.since),
       },
       marks: this.since(marks),
-      // The root's `removals`, the writes that may have removed fields, must not be empty, so `since` fills in the
-      // artificial first event of the copy. The copy may overwrite a value with more fields, and must count as having
-      // removed those.
+      // An imported version may overwrite a value with more fields, and must count as having removed those. So the
+      // root's `removals`, the writes that may have removed fields, must not be empty. `this.since` replaces an empty
+      // list by the made-up first write with which the clock of each imported version begins.
       removals: isRoot ? this.since(removals) : this.#marks(removals),
       earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
       tally: tally && {

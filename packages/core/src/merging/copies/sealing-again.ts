@@ -67,7 +67,10 @@ function sealBelow(path: MergePath, nodes: readonly ChangeNode[], rename: Rename
  * has, or of which two versions have secret shares.
  */
 class Revealed {
-  /** The recovered values, by their digests. */
+  /**
+   * The path's sealed earlier values that could be recovered from the versions' present values or secret shares, by
+   * their digests.
+   */
   readonly #values = new Map<string, Json>();
 
   constructor(
@@ -119,9 +122,11 @@ class Revealed {
 }
 
 /**
- * The entry's sealed earlier values whose digests are salted with dots. They must be sealed again when an import or an
- * undo renames those dots. The entry of a carried conflicting value has none: it stores the value from before its
- * conflict, which is sealed without dots in the salt.
+ * The entry's sealed earlier values whose digests are salted with the dots of the writes that set them. They must be
+ * sealed again when an import or an undo renames those dots.
+ *
+ * The result is empty for the entry of a carried conflicting value. That entry's sealed value is the one from before
+ * the conflict, and is always sealed without dots, so a renaming does not affect it.
  */
 function saltedIn(entry: PathEntry): Earlier[] {
   return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];

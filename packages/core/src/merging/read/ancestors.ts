@@ -1,14 +1,18 @@
 /**
- * Finds the common ancestor of two versions at a path, although no old version is stored. The intersection of their
- * clocks is a cut: the set of writes that both have seen. Any version that has seen the whole cut is a witness, and its
- * record can undo the changes that came later. So one record also serves the versions that have none.
+ * Finds the common ancestor of two versions at a path, although no old version is stored. The ancestor is the value
+ * after the writes that both have seen, which are the intersection of their clocks. Any version that has seen all those
+ * writes can reconstruct it, because its change record says how to undo its own later changes. So one record is enough,
+ * even if the other version has none. A1, B1 and C1 are dots:
  *
- *     Ada   { "a": 2, "b": 1 }   clock A1, B1   record: "" marks A1; /a marks B1, earlier 1 since A1
+ *     A1    writes { "a": 1, "b": 1 }
+ *     Ada   { "a": 2, "b": 1 }   clock A1, B1   her record: B1 has changed /a, which A1 had set to 1
  *     Bob   { "a": 1, "b": 5 }   clock A1, C1   no record
  *
- *     the cut is A1, and Ada is a witness
- *     /a    was 1, which is her earlier value
- *     /b    was 1, because she has not changed it since A1
+ *     both have seen only A1
+ *     /a    was 1, which Ada's record has as the earlier value
+ *     /b    was 1, because Ada has not changed it since A1
+ *
+ * In this file, the set of shared writes is called a *cut*, and a version that has seen them all a *witness*.
  */
 import { VersionVector, orderVectors } from "../../versions/version-vector.js";
 import { isBeforeAllWrites } from "./copied-clocks.js";
@@ -76,9 +80,12 @@ class Cut {
   readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
 
   /**
-   * `events` has the writes whose result is to be reconstructed. `isWitness` says for each version whether it has seen
-   * all of them, because only such a version's record can be used. `isWitness` is undefined if the clocks may have been
-   * pruned, so that `events` is not reliable. No ancestor is known then.
+   * `events` has the writes that two versions have both seen. This object reconstructs the key's value just after those
+   * writes. `isWitness` says for each version whether it has seen all of them, because only such a version's record can
+   * be used.
+   *
+   * A vector clock that grows too large loses its oldest entries. If that may be why the two clocks share no write,
+   * `isWitness` is undefined, and no ancestor is known.
    */
   constructor(
     readonly events: VersionVector,
@@ -108,9 +115,9 @@ class Cut {
     const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
     if (unchanged?.at.value !== undefined) return { value: unchanged.at.value };
-    // A version may have a default or a migrated field here, which its client's schema has computed from the old data.
-    // That counts as part of the old value, even if another version lacks the path: the other version may just come
-    // from a client without that schema.
+    // A version may have a default or a migrated field at this path, which its client's schema has computed from the
+    // common ancestor's data. That counts as the ancestor's value, even if another version lacks the path: the other
+    // version may just come from a client without that schema.
     const derived = witnesses.find(({ at }) => isDerivedFrom(at, this.events));
     if (derived !== undefined) return { value: derived.at.value };
     const replaced = this.#replacedAt(path);
@@ -154,8 +161,9 @@ class Cut {
   }
 
   /**
-   * The side's value with all changes that came after the writes in `events` undone, part by part. Undefined if one
-   * part's old value is not known.
+   * Reconstructs the object or list as it was just after the writes in `events`. It starts from the side's present
+   * value, and undoes the later changes of each member or element. Undefined if the old value of one of those is not
+   * known.
    */
   #undone(path: MergePath, side: Side): Held | undefined {
     const { shape, children } = side.at.node ?? {};
@@ -212,8 +220,9 @@ function hasInitialValue({ way, sides }: MergePath): boolean {
 }
 
 /**
- * The removal or addition of a member or element, which is to be undone. `at` is the index from which the part was
- * removed, or -1 if it was added.
+ * To reconstruct an object or a list as it was in the common ancestor, a merge undoes later removals and additions of
+ * its fields or elements. This is one of them. `at` is the index from which the field or element was removed, or -1 if
+ * it was added.
  */
 interface Move {
   readonly key: string;

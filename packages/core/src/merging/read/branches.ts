@@ -70,9 +70,10 @@ function haveRivals(sides: readonly Side[]): boolean {
 }
 
 /**
- * Prepares edited copies of one conflicting value (`group`) for a merge with each other. In their entries, the write
- * that stored the value again is replaced by the write that first set it. Only the edits inside the value then count as
- * changes.
+ * Prepares edited copies of one conflicting value (`group`) for a merge with each other. A write that leaves a conflict
+ * open stores each conflicting value again, and puts its own dot into the value's entry. Each copy would so look like a
+ * new value as a whole. This replaces that dot by the write that first set the value, so that only the edits inside the
+ * value count as changes.
  */
 export function withoutCarrying(path: MergePath, group: readonly Side[]): { path: MergePath; sides: Side[] } {
   const all = path.sides.map((side) => {

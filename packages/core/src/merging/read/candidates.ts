@@ -63,9 +63,11 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
-    // Keep the record's entries for the value's members only if the value will be stored as one that was edited during
-    // its conflict, which it shows by `marks` that differ from `origin`. In an unedited value, entries for members mean
-    // that a later write has ended the conflict (`isCarrier` in merge-path.ts).
+    // A conflicting object or list has record entries for the changes inside it (`parts`). Keep them only if it will be
+    // stored as a value that was edited during its conflict. That shows in `marks`, the writes that set or edited it,
+    // differing from `origin`, the writes that set it. If the two are equal, a later merge would read such entries as
+    // the work of a writer who saw no conflict here, and would take the conflict as ended (`isCarrier` in
+    // merge-path.ts).
     const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
     return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };

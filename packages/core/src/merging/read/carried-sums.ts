@@ -22,7 +22,11 @@ import type { Side } from "./merge-path.js";
 
 /**
  * For a counter that is in conflict: adds to each side the increments that were made while the conflict was open, and
- * that the side lacks. A side that has all of them afterwards lists them in its `totals`.
+ * that the side lacks. Each side that was brought up to date gets those increments as its `totals`, which tells later
+ * steps that its value includes them.
+ *
+ * A side stays unchanged, and gets no `totals`, if a put without a context has set it, or if the amount that it lacks
+ * cannot be computed.
  */
 export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefined): readonly Side[] {
   const latest = new Map<string, Total>();
@@ -48,8 +52,9 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
 }
 
 /**
- * Adds to the side's value and tally the increments in `totals` that it has not seen. Returns the side unchanged if the
- * missing amount cannot be computed exactly.
+ * `totals` has each actor's sum of the increments that were made while a counter was in conflict. This adds those that
+ * the side has not seen to its value and tally. Returns the side unchanged if its value is no number, or if it has seen
+ * only part of an actor's increments and does not record their sum.
  */
 function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefined): Side {
   const { at, version } = side;
@@ -66,8 +71,9 @@ function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefin
     const mine = own.get(formatActor(dot.actor));
     const isSame = mine?.from === from;
     if (isSame ? mine.dot.n > dot.n : version.clock.covers(dot)) continue;
-    // The side has seen only some of the increments in this actor's total, and its tally does not say what those add up
-    // to. The missing amount cannot be computed, so the side stays unchanged.
+    // `total` is the sum of a series of increments by one actor. The side's clock covers only the first of them, and
+    // its tally does not say what those add up to. So the amount that its counter still lacks cannot be computed, and
+    // the side stays unchanged.
     if (!isSame && version.clock.get(dot.actor) >= from) return side;
     value = addDecimals(value, isSame ? addDecimals(sum, mine.sum, -1) : sum) as Decimal;
     if (isSame || mine === undefined) own.set(formatActor(dot.actor), total);

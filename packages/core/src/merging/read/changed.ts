@@ -53,8 +53,9 @@ export function changedPaths(root: MergePath, ancestors: Ancestors, count: numbe
     for (const key of interleaved(levels.map(({ parts }) => [...(parts?.keys() ?? [])]))) {
       const child = path.below(shape, key);
       if (tokens.size > 0) tokens.delete(child.trail.token);
-      // If all versions have added the same member or element, list it as a change of each. This needs a comparison
-      // with the common ancestor, because no change record has an entry for it.
+      // If all versions have added the same field or element, report it among the changed paths of each. Here no change
+      // record has an entry for it, for example because the writers stored no records. So only a comparison with the
+      // common ancestor shows that it is new.
       if (child.sides.every(({ at }) => at.node === undefined) && isNewInAll(child)) note(child, sameJson);
       else visit(child);
     }

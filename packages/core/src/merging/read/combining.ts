@@ -98,17 +98,19 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     return one ?? other ?? byStart(a, b);
   };
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // The rule `count` is for a number in a DynamoDB item, whose increments are all in its tally. So if the tallies
-    // could not be added up, a side has assigned the number. If both have assigned the same value, their later
-    // increments are added to it, unless one assignment has overwritten increments of the other side.
+    // The rule `count` is for a number in a DynamoDB item, whose increments are all in its tally. So the only change
+    // that the tallies cannot explain is an assignment of the number. If both sides have assigned the same value, their
+    // later increments are added to it. But if one side's assignment has overwritten increments that the other side
+    // still has, the counter is not added up.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(path, a.clock, b.clock);
     // The counter was in conflict in the common ancestor, and both sides have resolved that. If they chose the same
     // number, their later increments are added to it.
     if (old === "open") return fromEqualStarts(a, b);
-    // Both sides have created the key, and their change records no longer tell whether they set the counter or added to
-    // 0. So they are merged only if they started from the same number. That doubt does not exist for release 0.2, in
-    // which a write always added to a counter.
+    // The two sides have created the key independently, and their change records no longer tell whether each set the
+    // counter or added to 0. A side's start value is its number minus the increments in its tally. If the start values
+    // are equal, both sides' increments are added to that value. Otherwise the counter is not added up. That doubt does
+    // not exist for release 0.2, in which a write always added to a counter.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
     // The counter did not exist in the common ancestor, yet neither side has counted from 0. So on each side a schema
     // migration has computed the start value from other fields. Both start values include the amount that those fields
@@ -130,8 +132,10 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
 
 /**
  * Whether a put has overwritten the counter in the first argument, and the second argument's clock has not seen that
- * put. A put in the history of an imported or restored version does not count. The import has given it a new dot, so a
- * writer may well have seen the original put although its clock lacks that dot.
+ * put.
+ *
+ * An import or an undo stores copies of earlier versions, and gives new dots to the writes that those had seen. A put
+ * with such a new dot does not count. The other writer may well have seen that put under its original dot.
  */
 function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);

@@ -11,11 +11,12 @@ import type { Side } from "./merge-path.js";
 
 /**
  * Whether this clock, usually the intersection of two versions' clocks, stands for the time before the value was first
- * written. Two such versions have no common ancestor.
+ * written. Two such versions have no common ancestor. There are two cases:
  *
- * That is so for an empty clock. It is also so for an import or an undo, which gives its versions a made-up history
- * that begins with an artificial event (copies/renaming.ts), if the clock has only that event of the history. The clock
- * may also cover the versions that the import has overwritten, but the imported values do not descend from those.
+ * - The clock is empty.
+ * - The versions come from an import or an undo, which gives their earlier writes made-up dots that begin with an
+ *   artificial first write (copies/renaming.ts). Of those dots, the clock has only that first one. It may also have the
+ *   real dots of versions that the import has overwritten, but the imported values do not descend from those.
  */
 export function isBeforeAllWrites({ isEmpty, lifetimes }: VersionVector): boolean {
   return isEmpty || lifetimes.some(({ instance, runs }) => instance === COPIED_INSTANCE && runs.join() === "1,1");
@@ -36,9 +37,11 @@ export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
  * The side's tally, without the receipts of those increments that an undo or an import has written again in another
  * side (I1173).
  *
- * Such a restored version has overwritten the original increments, and has copies of them, with the same receipts under
- * new dots. If this side kept its receipts, a merge would take each pair for a retry that was applied twice, and
- * subtract one. But the sum includes only the restored version's copy, so the increment would be lost.
+ * A merge that finds two receipts with one idempotency key assumes that a retry has applied an increment twice, and
+ * subtracts its amount once. But a restored version has copies of the original increments, with the same receipts under
+ * new dots. Its clock also covers the originals, which it has overwritten, so the merge does not add them a second
+ * time. If this side kept its receipts, the merge would subtract an increment that it has counted only once, and so
+ * lose it.
  */
 export function tallyBesideCopies({ at: { tally }, version: { clock } }: Side, sides: readonly Side[]): Tally {
   let { totals } = tally;

@@ -1,12 +1,12 @@
 /**
  * Merges the values that clients' schemas have derived: defaults and migrated fields. A default such as a random code
- * differs between two writers, although neither has changed it:
+ * differs between two writers, although neither has changed it. That is no conflict: the default that was stored first
+ * wins, because its writer may have used it since.
  *
  *     stored   { "title": "milk" }
  *     Ada      { "title": "tea",  "code": "x7" }                at 10:00
  *     Bob      { "title": "milk", "code": "k2", "done": true }  at 10:01
- *
- *     /code    "x7", which was stored first, and which Ada may have used since
+ *     merged   { "title": "tea",  "code": "x7", "done": true }
  */
 import { compareDots } from "../../versions/actor.js";
 import { isDerivation, isOnlyDerived } from "../record/derivations.js";
@@ -22,8 +22,8 @@ export function yieldsTo(side: Side, other: Side): boolean {
   if (!isOnlyDerived(side.at, other.version.clock) || hasSeen(other, side)) return false;
   if (isOnlyDerived(other.at, side.version.clock))
     return (other.at.stamp - side.at.stamp || compareDots(other.version.dot, side.version.dot)) < 0;
-  // The value of `side` is only a schema's default or migrated field, so `other` wins if it has really changed the
-  // path. It also wins if its schema has computed its value too, but from newer data, which `side` has not seen.
+  // The value of `side` is only a schema's default or migrated field. So `other` wins if its writer has really changed
+  // the path. `other` also wins if its value is derived too, but from newer data, which `side` has not seen.
   return hasUnseenEntry(other, side.version.clock) || isOnlyDerived(other.at, other.version.clock);
 }
 
@@ -40,9 +40,10 @@ export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Sha
     const levels = path.levels(shape);
     return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
       if (levels[there]?.parts?.has(key) === true) return false;
-      // This ID is only in the list of `side`, although no writer has inserted the element there, and none has removed
-      // it from the list of `other`. So `other` must have the same element, and its client's schema has given it a
-      // different ID.
+      // `side` and `other` are two versions of a list, to whose elements the clients' schemas have added IDs as
+      // defaults. The ID `key` is only in the list of `side`. If no writer has inserted that element there, and none
+      // has removed it from `other`, both lists must have the element. The two schemas have then given it different
+      // IDs.
       const elements = path.below(shape, key).sides;
       return isDerivation(elements[here]?.at.entry) && elements[there]?.at.node === undefined;
     });

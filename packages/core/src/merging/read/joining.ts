@@ -1,6 +1,7 @@
 /**
  * Builds the record of a merged value from the records of its versions, for the write that follows the merge. A merge
- * is not a change, so it adds no dots. With the rule `max` for `/top`:
+ * is not a change, so it adds no dots. In this example, `/top` has the rule `max`. Each value is followed by its
+ * record: paths (`""` is the root), each with the dots of the writes that last changed it.
  *
  *     Ada      { "x": 2, "y": 1, "top": 5 }   ""  A1    /x  B1              /top  B1
  *     Bob      { "x": 1, "y": 2, "top": 7 }   ""  A1              /y  C1    /top  C1
@@ -24,11 +25,11 @@ interface Joined {
 }
 
 /**
- * The node of the merged change record, for a value that the merge takes unchanged from one side.
+ * Returns a path's node for the merged change record, if the merge takes the path's value unchanged from one side.
  *
- * If the value's path has no entry of its own, it inherits the entry of an enclosing path. In the merged record, that
- * enclosing entry will name the writes of all sides, which would then seem to have changed this value. So if the other
- * sides (`others`) inherit different marks, the value gets an entry of its own.
+ * A path without an entry inherits the entry of the object or list around it. In the merged record, that outer entry
+ * names the writes of all sides, which would then seem to have changed this value. So if another side (in `others`) has
+ * different marks in its outer entry, the path gets its own entry, with the marks that it has inherited so far.
  */
 export function takenAmong(
   { value, node, above }: Cursor,
@@ -49,9 +50,9 @@ export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathE
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
   const stamp = Math.max(...cursors.map((at) => at.stamp));
-  // An entry's `removals` are the writes that may have removed paths below it. For an object or a list, any of its
-  // changes may have. A number or a string has no paths below it, so it keeps only the `removals` that the sides
-  // already have.
+  // An entry's `removals` are the writes that may have removed paths below it. Any write that has changed an object or
+  // a list may have removed something inside, so `removals` then equals `marks`. A number or a string has no paths
+  // below it, so it keeps only the `removals` that the sides already have.
   const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
   const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
   const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
@@ -59,8 +60,10 @@ export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathE
 }
 
 /**
- * The record node for a value that was merged part by part. `merged` has the nodes of the parts that differed, by their
- * names in the record. The records of all `sides` must already be split in `shape`.
+ * The change record's node for an object or a list that was merged field by field, or element by element. `merged` has
+ * the nodes of the fields or elements that differed, by their names in the record. `shape` says how the value was
+ * divided: as an object, as a set, or as a list with a certain ID field. The records of all `sides` must have their
+ * child nodes for that same division (see `Cursor.shaped`).
  */
 export function joinParts(
   sides: readonly Joined[],
@@ -80,10 +83,12 @@ export function joinParts(
   return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
 
   /**
-   * Returns the sides for the member or element called `token`, whose value is equal in all versions, so that their
-   * record entries can be merged. The value itself is not available here, so `{}` stands in for it. An object is the
-   * cautious choice: its marks also include the writes that may have removed something inside it, and extra marks never
-   * hide a change.
+   * Returns the sides for the field or element called `token`, whose value is equal in all versions, so that their
+   * record entries can be merged. `token` may be only a digest of the name, so the value is not looked up, and `{}`
+   * stands in for it.
+   *
+   * An object is the cautious choice. For an object, `Cursor.marks` also includes the writes that may have removed
+   * something inside it, and extra marks never hide a change.
    */
   function below(token: string): Joined[] {
     const nodes = sides.map(({ at }) => at.node?.children?.get(token));
@@ -98,9 +103,10 @@ export function joinParts(
 
 /**
  * For an element of a set: makes its entry in the merged change record name the removals of that element by all sides.
- * In a set, an addition wins over concurrent removals, so the entry comes from the side that added it, which has not
- * seen them. If there are such removals, the entry's earlier values are dropped, because they could give a later merge
- * a wrong ancestor.
+ * In a set, an addition wins over concurrent removals, so the entry comes from the side that added the element.
+ *
+ * If that side has not seen all the removals, the entry's earlier values are dropped. They describe the element's past
+ * without those removals, so a later merge could derive a wrong common ancestor from them.
  */
 function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
   const { entry } = element;

@@ -1,12 +1,13 @@
 /**
  * Tells which versions have really changed a path, so that the others can be left out of its merge. Clocks and marks
- * are tried first, and then the values are compared with their ancestor.
+ * are tried first: a side is *superseded* if another has seen the write that set its value, and has a later write of
+ * the path. Then the values are compared with their ancestor.
  *
  *     ancestor   { "a": 1, "b": 1 }
  *     Ada        { "a": 2, "b": 1 }   with a record
- *     Bob        { "a": 1, "b": 5 }   without a record, so he may have changed anything
+ *     Bob        { "a": 1, "b": 5 }   without a record, so his write may have changed anything
  *
- *     /b   Ada is superseded: Bob has seen the last write of her value, and she has not seen his. The result is 5.
+ *     /b   Ada's 1 is superseded: Bob has seen the write that set it, and Ada has not seen his write. The result is 5.
  *     /a   Neither is superseded, but Bob's value equals the ancestor, so he is unchanged. The result is 2.
  */
 import type { Ancestors } from "./ancestors.js";
@@ -37,13 +38,14 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
 }
 
 /**
- * Drops the values of an old conflict that another side has already dealt with. A write that leaves a conflict open
+ * Drops the values of an earlier conflict that another side has already dealt with. A write that leaves a conflict open
  * stores (carries) each conflicting value again under a new dot. That looks like a concurrent change, but is none. So a
  * carried value is dropped if another side had seen the original value when it changed the path. That side has either
  * resolved the conflict, or belongs to a write that carries the same values.
  *
- * Call this only once for a path. A second call would not know which sides the first has dropped, and could drop the
- * remaining copies of the same values.
+ * Call this only once for a path. If two writes carry the same values, one call drops one write's copies, and takes
+ * care to keep the other's. A second call would not know of the dropped copies, and could drop the last copy of a
+ * value.
  */
 export function withoutDecided(
   sides: readonly Side[],
@@ -61,15 +63,19 @@ export function withoutDecided(
       ([side, marks]) => coversAll(version.clock, marks) && !coversAll(side.version.clock, entry.marks),
     );
   if (sides.some(hasDecidedAbove)) return sides.filter((side) => !changes.has(side));
-  // Some sides carry a conflicting value not at this path, but somewhere inside its object or list. Those sides are
-  // dropped all together or not at all. If only some stayed, the conflict would lose the values of the dropped ones.
+  // The sides in `below` carry a conflicting value not at this path, but somewhere inside its object or list. They are
+  // left out of the merge, as already resolved or carried by another side, only all together. If just some stayed, the
+  // conflict would lose the values of the others.
   const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
   const decided = new Set<Side>();
   /**
-   * The sides that were dropped because another write carries the same conflicting values, as when two writers have
-   * read the same conflict. One write's versions must survive. So once a side is in this list, the other versions of
-   * its write must not cause any side to be dropped, or a value could be lost from both writes.
+   * The sides that were dropped because another write carries the same conflicting values.
+   *
+   * Suppose that Ada and Bob have both read a conflict between x and y, and each has stored both values again as two
+   * versions. Each of these versions has seen both values, so any of Ada's can replace any of Bob's, and the reverse.
+   * If Ada's x replaced Bob's y, and Bob's x replaced Ada's y, then y would be lost. So once a side is in this list,
+   * the other versions of its write must not replace any side.
    */
   const yielded: Side[] = [];
   for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
@@ -88,10 +94,12 @@ export function withoutDecided(
 }
 
 /**
- * Drops each side that holds a value of an old conflict, if another side has seen that value and has resolved the
- * conflict or stored the value again. Unlike {@link withoutDecided}, this also handles values that were edited while
- * their conflict was open. A write that has seen the unedited value counts as replacing it. But the edit must not be
- * lost, so an edited side stays if the remaining sides lack its edit.
+ * For a path that was in conflict before the latest writes: drops each side that holds one of the conflicting values,
+ * if another side has seen that value, and has resolved the conflict or stored the value again.
+ *
+ * Unlike {@link withoutDecided}, this also handles a value that was edited while its conflict was open. Such a value is
+ * identified by the write that first set it, so a side that has seen only the unedited value has dealt with it too. But
+ * the edit must not be lost, so the edited side stays if the remaining sides lack its edit.
  *
  * Each of `groups` has sides that will be merged with each other, and so are dropped together or not at all.
  */
@@ -145,9 +153,9 @@ export class Judge {
   }
 
   /**
-   * Whether `#verdict` gives `verdict` for `side` against every side that has a different value. That is, `side`
-   * has `changed` the path since each of those common ancestors, or has left it `unchanged` since each. False if no
-   * side has a different value.
+   * Compares `side` with each other side that has a different value, using the common ancestor of that pair. Returns
+   * whether every comparison gives `verdict`: that `side` has `changed` the path since the ancestor, or has left it
+   * `unchanged`. False if no side has a different value.
    */
   #hasVerdictAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
@@ -166,8 +174,9 @@ export class Judge {
     // A put that overwrites a counter counts as a change even if it writes the number that the counter already had. Its
     // writer means "set it to this number", so concurrent increments must not simply win.
     if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
-    // No write has changed this path in either side. `other` has it only from the default (`initial`) document with
-    // which its writer started. So `side` lacks the path without having removed it.
+    // A writer that finds no document may start from a default document that the application supplies (`initial`).
+    // Neither side has marks here, so no write has changed this path, and `other` has it only from such a default. So
+    // `side` lacks the path without having removed it.
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
     // Each side has seen all changes of the other, and yet their values differ. They must come from earlier merges
     // under different merge rules, so it is not known which side has changed.
@@ -186,8 +195,9 @@ export class Judge {
 }
 
 /**
- * Whether `side` lacks this path only because its writer did not have the schema that gave `other` a default or a
- * migrated field here. That is assumed unless the record of `side` shows that it has removed the path (I1190).
+ * Whether `other` has a default or a migrated field at this path, which its client's schema has computed, and `side`
+ * simply never had it. The writer of `side` may have used an older schema. So a missing path counts as removed only if
+ * the record of `side` shows the removal (I1190).
  */
 function lacksDerived(side: Side, other: Side): boolean {
   const isDerived = other.at.value !== undefined && derivedSince(other.at.entry) !== undefined;

@@ -27,13 +27,17 @@ export interface Side {
   /** Set if this side is not a stored version, but the result of merging several sides. It lists those sides. */
   readonly group?: readonly Side[];
   /**
-   * For a counter that is in conflict: the increments that were made while the conflict was open. It is set once this
-   * side's value includes them (carried-sums.ts).
+   * For a counter that is in conflict: the increments that were made while the conflict was open, which apply to every
+   * conflicting value. `withCarriedSums` (carried-sums.ts) adds them to this side's value, and then sets this field. So
+   * a side without the field may lack them.
    */
   readonly totals?: readonly Total[];
 }
 
-/** A side's value, split into its members or elements. `parts` is undefined if the value has another shape. */
+/**
+ * A side's value, split into its fields or elements in a given way: as an object, as a set, or as a list with a certain
+ * ID field. `parts` is undefined if the value cannot be split in that way.
+ */
 export interface Level {
   readonly at: Cursor;
   readonly parts: Parts | undefined;
@@ -41,8 +45,9 @@ export interface Level {
 }
 
 /**
- * How a path is reached from its parent. `key` is the member's name or the element's ID. It is undefined for the order
- * of a list, and for a part that all versions have removed and that the records name only by a digest.
+ * How a path is reached from the object or list that contains it. `key` is the field's name or the element's ID. It is
+ * undefined for the order of a list. It is also undefined for a field or element that all versions have removed, if
+ * their change records have only a digest of its name. Records keep a digest of any name that could be a secret.
  */
 export interface Way {
   readonly parent: MergePath;
@@ -73,7 +78,10 @@ export class MergePath {
     );
   }
 
-  /** Each side's value split in this shape, in the order of `sides`. */
+  /**
+   * Each side's value, split into its fields or elements, in the order of `sides`. `shape` says how to split: as an
+   * object, as a set, or as a list with a certain ID field.
+   */
   levels(shape: Shape): readonly Level[] {
     let levels = (this.#levels ??= new Map()).get(shape);
     if (levels === undefined)
@@ -132,10 +140,13 @@ export class MergePath {
 
 function levelOf(trail: Trail, { at: whole, version }: Side, shape: Shape): Level {
   const parts = partsIn(whole.value, shape);
-  // If the version's value cannot be split in this shape, its change record has no entries for the single members or
-  // elements. They all get the same marks, as an upper bound of their last changes. A list that cannot be split, for
-  // example because its IDs are not unique, may still contain any element, so that bound is the version's own write.
-  // Any other value, such as a number, has had no such parts since its own last change.
+  // `shape` says how the merge splits the value: as an object, as a set, or as a list with a certain ID field. `parts`
+  // is undefined if this version's value does not fit that. Its change record then says nothing about the single fields
+  // or elements, so they all get the same marks, as an upper bound of their last changes:
+  // - A list that does not fit, for example because its IDs are not unique, may still contain any element. The bound is
+  //   the version's own write.
+  // - Any other value, such as a number, has had no fields or elements since it was set. The bound is the value's own
+  //   marks.
   const marks = isJsonList(whole.value) ? [version.dot] : undefined;
   const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : withElementEntries(trail, whole, shape);
   return { at, parts, above: at.forParts };

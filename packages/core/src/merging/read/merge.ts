@@ -6,9 +6,11 @@
  *     Ada        { "qty": 2, "note": "b" }
  *     Bob        { "qty": 3, "note": "a" }   written later
  *
- *     value      { "note": "b" }
- *     draft      { "qty": 3, "note": "b" }
- *     open       /qty: a conflict between 2 and 3, with the ancestor 1
+ * The result has these fields:
+ *
+ *     value      { "note": "b" }             the merged value, without the paths in conflict
+ *     draft      { "qty": 3, "note": "b" }   the same, with the newest value filled in at each conflict
+ *     open       /qty                        the conflicts: here between 2 and 3, with the ancestor 1
  */
 import { assert } from "../../base/assert.js";
 import { compareBytes, equalBytes } from "../../base/bytes.js";
@@ -37,7 +39,9 @@ interface Prepared {
   readonly kind: "json" | "text";
   readonly root: MergePath;
   readonly ancestors: Ancestors;
-  /** The newest version as text. The result is printed with its indentation and line endings. */
+  /**
+   * The newest version as text. The merged value is printed with the same indentation and line endings as this text.
+   */
   readonly like: string;
 }
 
@@ -80,9 +84,9 @@ function merged(placed: readonly Placed[], count: number, rules: MergeRules, opt
   const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
-  // If a version equals the merged value, its bytes are returned as they are, without printing the value anew. The
-  // result's `draft`, which equals the merged value when there is no conflict, is then taken from that version too.
-  // That way `draft` and `bytes` have their members in the same order.
+  // If a version equals the merged value, its bytes are returned as they are, without printing the value anew. Its
+  // fields may be in another order than the merge has chosen. So `draft`, the merged value in parsed form, is then
+  // taken from that version too, and a caller sees the same order of fields in `draft` and in `bytes`.
   const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
   const print = (result: Json): string =>
     kind === "text" && typeof result === "string" ? result : printJson(result, like);

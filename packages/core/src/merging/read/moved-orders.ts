@@ -32,13 +32,14 @@ interface Place {
   /** The writes that have put the element at this position, by moving or adding it. */
   readonly marks: Marks;
   /**
-   * Whether this position is part of an open conflict: the side is one conflicting order, and the others have the
-   * element elsewhere.
+   * Whether this position is in an open conflict about the list's order. `side` then has one of the conflicting orders,
+   * and the other orders have the list element `id` elsewhere.
    */
   readonly isCarried: boolean;
   /**
-   * Names the position. Two sides have the same label if they have this element in the same position, and no other
-   * element or position has that label.
+   * A name for the position that `side` gives to the list element `id`, made from that ID and the writes that put the
+   * element there. Two sides have the same label if they have the element in the same position, and no other element or
+   * position has that label.
    */
   label: string;
   /**
@@ -111,20 +112,23 @@ function hasSeen({ side }: Place, marks: Marks): boolean {
 }
 
 /**
- * Compares the positions that all sides give to one list element. It gives each a `label`, which is equal for equal
- * positions, and sets `isLeft` on those from which a later move has taken the element away.
+ * Compares the positions that all sides give to one list element. A position is not an index: it is identified by the
+ * writes that put the element there, by adding or moving it.
  *
- * A label consists of the element's ID and the dots of the writes that put it there. Those dots are left out if all
- * sides have seen them.
+ * This gives each position a `label`, made of the element's ID and the dots of those writes, so that equal positions
+ * have equal labels. The dots are left out if all sides have seen them, because such a position is the one from which
+ * all sides started. This also sets `isLeft` on each position that is out of date, because another side has seen it and
+ * has moved the element since.
  */
 function compare(places: readonly Place[]): void {
   for (const place of places) {
     if (places.some((other) => other.isCarried || !hasSeen(other, place.marks)))
       place.label += ` ${place.marks.map(formatDot).join()}`;
   }
-  // A write that leaves a conflict about the order open stores each conflicting order again (`isCarried`). Each of
-  // those versions has then seen the element's positions in the others, but that does not mean that it has moved the
-  // element away from them.
+  // Normally, a side that has seen an element's position, and has the element elsewhere, has moved it. But a write that
+  // leaves a conflict about a list's order open stores one version for each conflicting order (`isCarried`). Each of
+  // those versions has seen the positions in the other orders, without having moved anything. So they do not replace
+  // each other's positions.
   const replaces = (later: Place, place: Place): boolean =>
     later.label !== place.label &&
     hasSeen(later, place.marks) &&
@@ -156,9 +160,10 @@ function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (ke
 
 /**
  * Takes the positions that the sides give to one list element, and returns those that the merged list may use, the
- * newest move last. If they differ from each other, the order is in conflict. A position is dropped if a later move has
- * taken the element away from it. A mere swap with a neighbor loses against any other move, because its writer may have
- * meant to move the neighbor.
+ * newest move last. If the returned positions differ, the list's order is in conflict.
+ *
+ * A position is dropped if another side has seen it, and has then moved the element elsewhere (`isLeft`). A mere swap
+ * with a neighbor loses against any other move, because its writer may have meant to move the neighbor.
  */
 function contendersAmong(places: readonly Place[]): Place[] {
   const standing = places.filter(({ isLeft }) => !isLeft).sort((a, b) => a.side.at.stamp - b.side.at.stamp);
@@ -174,8 +179,9 @@ function contendersAmong(places: readonly Place[]): Place[] {
 interface Merging {
   readonly sides: readonly Side[];
   /**
-   * Every position that any side gives to any element of the list, in the merged order. Each is named by its
-   * `Place.label`.
+   * The merged order of all positions that any side gives to any element of the list. Each move creates a new position,
+   * so a moved element can appear several times. A position is named by its `Place.label`: the element's ID and the
+   * writes that put it there.
    */
   readonly order: readonly string[];
   readonly since: Marks;

@@ -19,8 +19,12 @@ import { mergedMoves } from "./moved-orders.js";
 
 /**
  * The result of merging the order of a list with ids. `sides` has the sides that were not dropped as superseded or
- * unchanged. If their recorded moves could be merged, `moved` has the results. If their orders agree, `order` is the
- * result. Otherwise `judge` is set, and the caller applies a merge rule or reports a conflict.
+ * unchanged. One of the other fields is set:
+ *
+ * - `moved`, if the change records say which write moved which element, and those moves were merged. It has one side
+ *   whose value is the merged list of IDs, or one side for each conflicting order.
+ * - `order`, the merged list of IDs, if the sides' orders agree without merging any moves.
+ * - `judge` otherwise. The caller then applies a merge rule or reports a conflict.
  */
 export interface MergedOrder {
   readonly sides: readonly Side[];
@@ -57,8 +61,8 @@ export function mergedOrder(
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
     const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
-    // Try again to merge the order move by move. That needs every side's change record to list its moves, and the sides
-    // whose records do not may have been dropped by now.
+    // The first call of `mergedMoves` fails if any side's change record does not list its moves. The lines above may
+    // have dropped that side as superseded or unchanged, so try again with the remaining sides.
     moved = mergedMoves(path, sides, element);
     if (moved !== undefined) return { sides, moved };
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
@@ -72,11 +76,12 @@ export function mergedOrder(
 
 /**
  * Puts first the sides whose change records show that they have reordered the list, because the merged order follows
- * the first side wherever the sides differ (`interleaved`). This matters if both sides have created the list: all
- * elements then count as added, so comparing the orders cannot show who has moved one.
+ * the first side wherever the sides differ (`interleaved`). This matters if both sides have created the list. All
+ * elements then count as added, and added elements are ignored when orders are compared, so the comparison cannot show
+ * who has moved one.
  *
- * Only versions from release 0.4 or later are preferred, which have an annex in their record. That way older siblings
- * still merge to the same value as before.
+ * Only versions from release 0.4 or later are preferred, so that older siblings still merge to the same value as
+ * before. Such a version is recognized by the annex in its record.
  */
 function moversFirst(sides: readonly Side[]): Side[] {
   const hasMoved = (side: Side): boolean =>

@@ -21,15 +21,17 @@ export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[])
   if (carried !== undefined) return carried.setter;
   if (mayBeRewritten(version, sides)) return undefined;
   const marks = at.value === undefined ? at.ownMarks : newest.marks;
-  // `marks` may name several writes that could have set the value. Prefer one that some side has not seen, because a
-  // write that all sides have seen cannot be the cause of the conflict.
+  // `marks`, from the conflicting value's entry, may name several writes, and only one can be reported as having set
+  // the value. Prefer one that some side has not seen, because a write that all sides have seen cannot be the cause of
+  // the conflict.
   return (marks.find((dot) => sides.some((side) => !side.version.clock.covers(dot))) ?? marks[0])?.actor.instance;
 }
 
 /**
- * Whether the version may only repeat an older value, as one of several siblings that a single write has stored. An
- * undo and an import write such siblings. So does a write that keeps a conflict open in a bucket without change
- * records. The version's dot then does not tell at which node or site its value was first set.
+ * Whether the version might merely be a copy of an older value, as one of several siblings that a single write has
+ * stored. An undo and an import write such siblings. So does a write that keeps a conflict open in a bucket without
+ * change records. A conflicting value is shown with the site at which it was set, and the dot of such a version does
+ * not tell that site.
  */
 export function mayBeRewritten(version: MergeVersion, all: readonly Pick<Side, "version">[]): boolean {
   const { changes, origin, clock, dot } = version;

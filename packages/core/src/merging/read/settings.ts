@@ -22,7 +22,8 @@ const DEFAULTS: MergeSettings = Object.freeze({});
 let last = { json: "{}", settings: DEFAULTS };
 
 /**
- * Parses the settings in a response (`Got.merging`). Do not modify them: successive reads of a bucket share the object.
+ * Parses a bucket's merge settings, such as its merge rules, from the JSON in a read's response (`Got.merging`). Do not
+ * modify the result: successive reads of a bucket share the object.
  */
 export function mergeSettingsOf(json: string | undefined): MergeSettings {
   if (json === undefined) return DEFAULTS;

@@ -62,19 +62,26 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> 
  */
 interface Contest {
   readonly path: MergePath;
-  /** The remaining sides. There are at least two. */
+  /**
+   * The sides that still take part in the merge of this path, because no step has dropped them as superseded or
+   * unchanged. There are at least two.
+   */
   readonly sides: readonly Side[];
-  /** Whether all remaining sides have the same value. */
+  /** Whether all of `sides`, the sides that still take part in the merge of this path, have the same value. */
   readonly isEqual: boolean;
   /**
-   * Whether `#followOpenConflict` has already dropped the sides that hold outdated values of an earlier conflict. It
-   * must do so only once for a path: a second run could drop the last remaining copies of those values.
+   * Whether the path has passed the step that drops needless copies of conflicting values (`#followOpenConflict`).
+   * Several writes may each have stored the values of an open conflict again, and that step keeps only one copy of
+   * each. It must run only once for a path, because a second run could drop that last copy too.
    */
   readonly isSifted: boolean;
 }
 
 export class Walk {
-  /** The conflicts that the merge has found, unless `isRecorded` is set. */
+  /**
+   * The conflicts that the merge has found. If the merge is made for a write (the option `isRecorded`), they go into
+   * `questions` instead.
+   */
   readonly open: OpenPath[] = [];
   /**
    * If the option `isRecorded` is set, the merge is made for a write, and collects its conflicts here instead of in
@@ -125,8 +132,10 @@ export class Walk {
   }
 
   /**
-   * The result for sides that all have the same value. The path may get an explicit entry in the merged record.
-   * Otherwise it would inherit the merged entry above it, and so seem to have been changed by the dropped sides.
+   * The result for a path whose remaining `sides` all have the same value, after earlier steps have dropped any others.
+   * The path may get its own entry in the merged change record. Without one it would inherit the entry of the enclosing
+   * object or list, which names the writes of all versions, and so would seem to have been changed by the dropped sides
+   * too.
    */
   #take({ trail, sides: all }: MergePath, sides: readonly Side[]): Outcome {
     const { at } = sides.at(-1) as Side;
@@ -143,11 +152,12 @@ export class Walk {
   /**
    * Step 2 of merging a path. Objects, sets and lists with ids are merged member by member, or element by element.
    *
-   * That does not work for a conflicting value that a write has stored again to keep its conflict open. That write had
-   * read the other conflicting values, so any member that only they have would seem to have been removed by it.
+   * This step is skipped for a conflicting value that a write has stored again to keep its conflict open. That write
+   * had read the other conflicting values, so any member that only they have would seem to have been removed by it.
    *
-   * The exception is a list whose bucket has since got a merge rule for it, such as `set` or `by`, which can end the
-   * conflict. It applies only while all conflicting values are still among the sides.
+   * There is one exception. After two lists came into conflict, an operator may have given their path a merge rule,
+   * such as `set` or `by`, that says how to merge them element by element. This step then does so, which can end the
+   * conflict. The exception holds only as long as no step has dropped any of the conflicting values (`isSifted`).
    */
   #mergeByParts({ path, sides, isSifted }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -172,8 +182,11 @@ export class Walk {
   }
 
   /**
-   * Step 4. Adds up a counter, so that each side's increments count once. If that does not apply and all values are
-   * equal, that value is the result. But equal counters that may hide uncounted increments are reported as a conflict.
+   * Step 4 of merging a path. If the path is a counter, this adds up the sides' increments, so that each counts once.
+   *
+   * If it is no counter, or cannot be added up, and all sides have the same value, that value is the result. But equal
+   * counters may stand for different increments: two writers may each have changed 10 to 9. If that cannot be ruled
+   * out, they are reported as a conflict.
    */
   #addUp({ path, sides, isEqual }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -190,8 +203,8 @@ export class Walk {
   }
 
   /**
-   * Step 5. Drops each side that still has the common ancestor's value. Such a side has not changed the path, even if
-   * it has no record to prove that.
+   * Step 5 of merging a path. Drops each side that still has the common ancestor's value. Such a side has not changed
+   * the path, even if it has no record to prove that.
    */
   #dropUnchanged({ path, sides }: Contest, judge: Judge): Outcome | undefined {
     const changed = judge.withoutUnchanged(sides);
@@ -216,9 +229,9 @@ export class Walk {
    * Merges concurrent edits that were made to the values of an open conflict. Each group in `branches` has the edited
    * copies of one conflicting value, and is merged into one value again.
    *
-   * If two edits conflict with each other, each outcome becomes a conflicting value of its own. That is done only for
-   * the group of the newest value. A write applies its edit to all conflicting values, so the other groups have the
-   * same edits, and none is lost.
+   * Two edits within a group may conflict with each other. In the group of the newest value, each outcome then becomes
+   * a conflicting value of its own. The other groups just take the newer edit. That loses no edit, because a writer who
+   * edits a path in conflict has the edit applied to every conflicting value, so the newest group has it too.
    */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     if (branches[0]?.length === sides.length) {
@@ -246,9 +259,9 @@ export class Walk {
   #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
     const plainly = withoutCarrying(path, group);
     const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-    // The merged side needs an entry in the change record. If the group consists of edits of one conflicting value, the
-    // result keeps that value's entry, which says when and by which write it was set. Otherwise the result is a new
-    // value, whose entry covers the changes of the whole group.
+    // The objects or lists in `group` are merged into one new side, which needs an entry in the change record. If they
+    // are edited copies of one conflicting value, the new side keeps that value's entry, which says when and by which
+    // write it was set. Otherwise it is a new value, whose entry covers the changes of all of `group`.
     const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
     const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
     const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
@@ -314,8 +327,8 @@ export class Walk {
   }
 
   /**
-   * Step 7. If each side is known to have changed the path, the path's merge rule decides. If not, or if no rule
-   * applies, this reports a conflict. `left` has the sides after step 6 has merged their lists and texts.
+   * Step 7 of merging a path. If each side is known to have changed the path, the path's merge rule decides. If not, or
+   * if no rule applies, this reports a conflict. `left` has the sides after step 6 has merged their lists and texts.
    */
   #applyRuleOrAsk(path: MergePath, sides: readonly Side[], judge: Judge, left = sides): Outcome {
     const { ancestors, mergeText } = this.options;
@@ -324,8 +337,8 @@ export class Walk {
     if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (path.way?.shape === "[]") {
-      // For an element of a set, an addition wins. So it does not matter whether the other sides have removed the
-      // element or never had it.
+      // The path is an element of a set, where an addition wins over a concurrent removal. So if one side has added the
+      // element, it does not matter whether the sides that lack it have removed it or never had it.
       const lacking = sides.filter(({ at }) => at.value === undefined);
       const isAdded = (side: Side): boolean =>
         side.at.value !== undefined &&
@@ -420,8 +433,9 @@ export class Walk {
     }
     const { value, entry } = (moved[0] as Side).at;
     const movers = withoutSuperseded(sides).map(({ at }) => at);
-    // If only one side has reordered the list, the merged change record takes over that side's entry for the order.
-    // That entry keeps the list's earlier orders, which a later merge needs to find the common ancestor.
+    // A list with ids has a separate entry in the change record for the order of its elements. If only one side has
+    // reordered the list, the merged record takes over that side's entry. It keeps the earlier orders of the elements,
+    // which a later merge needs to find the common ancestor.
     const own = movers.length === 1 && !carriesAny(movers[0] as Cursor) ? movers[0]?.node?.entry : undefined;
     const { provenance } = entry;
     return plain(value, isRecorded ? leafOf({ ...(own ?? joinWholes(movers, false)), provenance }) : undefined);

@@ -53,9 +53,9 @@ const NAME = 64;
 const REVISION_2 = "+2";
 
 /**
- * An annex also stores which write last moved each element of a list with ids. It uses the form of a provenance, whose
- * path is that of the list's order, followed by this name. No record has a node at that path, so earlier releases skip
- * the moves, and drop them when they write.
+ * An annex also stores which write last moved each element of a list with ids, in the form of a provenance. Each
+ * provenance is stored with a path. For these moves, that is the path of the list's order, with `+m` as one more step.
+ * No record has a node at such a path, so earlier releases skip the moves, and drop them when they write.
  */
 const MOVES = "+m";
 
@@ -81,9 +81,10 @@ export function encodeAnnex(
   text: TextCodec,
 ): Uint8Array {
   const found = provenancesIn(root, []);
-  // A record that has a reordered list gets an annex even if there is nothing to put into it. A merge takes the annex
-  // as proof that release 0.4 or a later one has written the record, and only then prefers that version's order
-  // (`moversFirst` in read/orders.ts).
+  // A record that has a reordered list gets an annex even if there is nothing to put into it. Where a merge cannot
+  // otherwise choose between two orders of a list, it prefers that of a version which has reordered the list
+  // (`moversFirst` in read/orders.ts). It does so only for records with an annex, which releases before 0.4 never
+  // wrote, so that their siblings still merge as they always did.
   if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
   const writer = new Writer(
     text,
@@ -213,10 +214,13 @@ function readSpans(reader: Reader): WriterSpan[] {
 }
 
 /**
- * Release 0.5 has added fields to a provenance (revision 2 of its format). This packs them into a second, made-up
- * provenance of revision 1, so that the same encoder can write them. Its `since` holds the original's `reordered`. It
- * has one run for each original run with a `firstBorn`: `born` holds that value, and `index` says which original run it
- * belongs to.
+ * Release 0.5 has added two fields to a provenance (revision 2 of its format): `reordered`, the writes that last
+ * reordered the list, and for each run of items `firstBorn`, the write that first inserted a moved item. So that the
+ * encoder of revision 1 can write them, this packs them into the fields of a second, made-up provenance:
+ *
+ * - `reordered` goes into its field `since`.
+ * - Each original run that has a `firstBorn` gives one run. `firstBorn` goes into that run's field `born`, and `index`
+ *   says which original run it belongs to.
  */
 function additionsOf({ reordered, runs: all }: Provenance): Provenance {
   const runs = all.flatMap(({ firstBorn, changed }, at) =>

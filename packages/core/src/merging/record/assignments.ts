@@ -1,9 +1,10 @@
 /**
- * A put without a context overwrites its counters, instead of adding to them (I628). Their tallies name that put, so
- * that a merge does not mistake the new number for an increment. From a counter of 100:
+ * A put without a context overwrites the counters in the value, instead of adding to them (I628). The counters' tallies
+ * name that put, so that a merge does not mistake the new number for an increment. Two examples, from a counter of 100:
  *
- *     Ada puts 500                   Bob subtracts 1                 a conflict between 500 and 99
- *     Ada puts 500, subtracts 1      Bob puts 500, subtracts 2       497, if both puts came before the subtractions
+ * - Ada puts 500, and concurrently Bob subtracts 1. That is a conflict between 500 and 99.
+ * - Ada and Bob both put 500. After both puts, Ada subtracts 1 and Bob 2, without having seen each other's writes. The
+ *   two have started from the same number, so the result is 500 - 1 - 2 = 497.
  */
 import { compareDots, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -17,14 +18,15 @@ import type { Assignment, Tally, Total } from "./record.js";
  */
 const UNUSED_CHAINS = 1 << 20;
 /**
- * The most dots that a counter's tally keeps of puts that have overwritten the counter. It names several only if
- * concurrent puts have all set the counter to the same number, so a few are enough.
+ * A counter's tally names the puts that have overwritten the counter, by at most this many dots. There are several only
+ * if concurrent puts have all set the counter to the same number, so a few are enough.
  */
 const MARKS_MAX = 16;
 
 /**
- * The tally for a counter that a put has overwritten without reading it. In the entry of an object or a list, the tally
- * applies to all counters inside that have no entries.
+ * The tally for a counter that a put has overwritten without reading it. It has no increments, and only names that put,
+ * by its dot (`marks`) and timestamp. If the entry of an object or a list has this tally, it says that the put has
+ * overwritten every counter inside that has no entry of its own.
  */
 export function assignedTally(marks: Marks, stamp: number): Tally {
   return { base: marks, totals: [], assigned: { marks, stamp } };
@@ -62,11 +64,13 @@ export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
 }
 
 /**
- * Builds a counter's tally from its decoded running totals. Some of those are not real totals, but stand for a put that
- * has overwritten the counter (see {@link storedTotals}), and become `assigned`.
+ * Builds a counter's tally from its decoded running totals. The format has no field for the puts that have overwritten
+ * the counter, so each is stored as an extra total with an impossible actor (see {@link storedTotals}). This takes
+ * those out again, and lists them in the tally's field `assigned`.
  *
- * Such a put is left out if the version's vector clock was pruned and has lost its dot. No later clock would cover that
- * dot, so the put would seem concurrent with every later write.
+ * A vector clock that grows too large loses its oldest entries. If the version's clock has so lost the dot of such a
+ * put, the put is left out. No later clock would cover that dot, so the put would seem concurrent with every later
+ * write.
  */
 export function tallyOfStored(base: Marks, stored: readonly Total[], clock: VersionVector): Tally {
   const totals: Total[] = [];

@@ -57,8 +57,10 @@ export function bornAt(since: Marks | undefined): readonly Earlier[] {
 }
 
 /**
- * The `earlier` list for the entry of a merged path. It keeps no old values. It names the write that created the path,
- * if all versions agree on that, and is otherwise empty.
+ * The `earlier` list for the entry of a merged path. That list normally has the path's earlier values, but may also
+ * name the write that created the path, since a version that has not seen that write cannot have removed the path. A
+ * merged entry keeps no values. It names the creating write if all versions agree on it, and the list is otherwise
+ * empty.
  */
 export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): readonly Earlier[] {
   const [first, ...others] = cursors.map(({ entry }) => birthOf(entry));
@@ -66,13 +68,13 @@ export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): 
 }
 
 /**
- * Returns a function that preserves a path's birth (the write that created it) when a write changes the path. For a
+ * Returns a function that preserves which write created a path (its *birth*) when a later write changes the path. For a
  * child of `parent`, the function copies the birth from its `old` record node to its new `node`.
  *
- * The birth is stored as one of the entry's earlier values, of which there can be only two. If both are taken, the
- * birth replaces the older one only if many children of `parent` have been removed. The record will then run out of
- * space to list all removals. A merge needs the births to tell whether a version that lacks a child has removed it, or
- * has never seen it.
+ * The birth takes the place of one of the entry's earlier values, of which there can be only two. If both are in use,
+ * the birth is normally given up. But if many children of `parent` have been removed, it replaces the older value. Such
+ * a record will probably become too large to list every removal. A merge then needs the births to tell whether a
+ * version that lacks a child has removed it, or has never seen it.
  */
 export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, old?: ChangeNode) => ChangeNode {
   let isCollection: boolean | undefined;
@@ -81,8 +83,9 @@ export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, 
     const birth = entry?.marks === OWN && old?.entry !== undefined ? birthOf(old.entry) : undefined;
     if (entry === undefined || birth === undefined || node.children !== undefined || birthOf(entry)) return node;
     const [first, second] = entry.earlier;
-    // Keep no birth for an element of a set, or for a resolved conflict. With a second earlier value, the entry of a
-    // resolution would look like that of a carried conflicting value.
+    // The write that created the path would be stored as a second item in the entry's list of earlier values. Do not
+    // store it for an element of a set, or for an entry that resolves a conflict. The latter has the marker `open` as
+    // its only item. With a second item, it would look like the entry of a carried conflicting value.
     if (first?.kept.kind === "open" || parent?.shape === "[]") return node;
     if (second !== undefined && !(isCollection ??= hasLostParts(parent as ChangeNode))) return node;
     return leafOf({ ...entry, earlier: [...entry.earlier.slice(0, 1), ...bornAt(birth)] });

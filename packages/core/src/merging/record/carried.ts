@@ -3,12 +3,15 @@
  * (a candidate) over into a new version (decision 84). The entry at the conflict has the new version's dot, so that no
  * other version of the same write supersedes it, and it keeps the candidate's original stamp.
  *
- *     B1 and C1 have changed /price from 2 to 3 and 4. A write of /name then makes two versions:
+ * The entry's two earlier values describe the conflict. The first is the marker "open", with the writes that set or
+ * edited the candidate. The second is the value from before the conflict, with only the writes that set the candidate
+ * (its *origin*). Suppose that the concurrent writes B1 and C1 have changed /price from 2 to 3 and to 4. A write of
+ * /name then makes two versions:
  *
- *     /price is 3   marks: its own dot   earlier: "open" since B1, and the ancestor 2 with the origin B1
- *     /price is 4   marks: its own dot   earlier: "open" since C1, and the ancestor 2 with the origin C1
+ *     /price is 3   marks: its own dot   earlier: "open" with B1, and the old value 2 with B1
+ *     /price is 4   marks: its own dot   earlier: "open" with C1, and the old value 2 with C1
  *
- * A write that resolves the conflict (a decision) has only the first earlier value: "open" since B1, C1.
+ * A write that resolves the conflict (a decision) has only the first earlier value: "open" with B1 and C1.
  */
 import type { Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
@@ -29,7 +32,10 @@ import {
 export interface Carried {
   /** The writes that have set the candidate, or have edited it since. */
   readonly since: Marks;
-  /** The writes that have set the candidate. Unlike `since`, it leaves out later edits. */
+  /**
+   * The writes that have set the conflicting value in the first place. Writes may also edit inside that value while its
+   * conflict is open. The field `since` includes those writes, and this one does not.
+   */
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
@@ -55,8 +61,8 @@ const OPEN: Kept = { kind: "open" };
  * an entry is recognized by its two earlier values: the marker `open`, which says that the path was in conflict, and
  * the value from before the conflict. The entry of a write that resolves a conflict has only the marker.
  *
- * Release 0.2 ignores the second earlier value. It so takes the versions for resolutions that differ, and still reports
- * a conflict.
+ * Release 0.2 ignores the second earlier value, so each such entry looks like a resolution to it. The write's versions
+ * then seem to have resolved the conflict differently, and that release still reports a conflict.
  */
 export function carriedEntry(
   { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
@@ -75,13 +81,14 @@ export function carriedEntry(
 }
 
 /**
- * A write that leaves one conflict open stores several versions, one for each conflicting value. If it also resolves a
- * second conflict, only its last version has that resolution. The other versions still hold a conflicting value at the
- * second conflict's path. This creates their entry for that path, which must let the resolution win in a merge.
+ * Suppose that a write resolves a conflict at `/a`, and leaves another at `/b` open. It stores one version for each
+ * conflicting value of `/b`, and only the last of these has the resolution of `/a`. The others still hold the newest
+ * conflicting value at `/a`. This creates their entry for `/a`. The resolving version must have seen all marks of that
+ * entry, so that the resolution supersedes the old value in a merge.
  *
- * Normally the entry is `joined`, whose marks are those of all conflicting values. If those are too many, it gets only
- * the marks of the value that these versions hold. A list of marks that is too long would be replaced by the version's
- * own dot. The resolving version has not seen that dot, so the conflict would return.
+ * Normally the entry is `joined`, whose marks are those of all conflicting values of `/a`. If those are too many, it
+ * gets only the marks of the newest value. A list of marks that is too long would be replaced by the version's own dot.
+ * The resolving version has not seen that dot, so the conflict would return.
  */
 export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): PathEntry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);
@@ -89,7 +96,10 @@ export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): P
   return { ...joined, marks: drafted.marks, removals: drafted.marks };
 }
 
-/** The inverse of {@link carriedEntry}. Undefined if the entry does not carry a candidate. */
+/**
+ * Reads what {@link carriedEntry} has stored in an entry about a conflicting value. Undefined if the entry does not
+ * carry one.
+ */
 export function carriedBy(entry: PathEntry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
@@ -120,8 +130,9 @@ export function carriesAny({ node }: Pick<At, "node">): boolean {
 }
 
 /**
- * The dots of all changes at and below a path, like `Cursor.marks`. But a write that has only stored a conflicting
- * value again does not count as a change: the writes that set or edited that value count instead.
+ * The dots of all changes at and below a path, like `Cursor.marks`, with one difference. The entry of a carried
+ * conflicting value names the write that carried it, although that write has changed nothing there. For such an entry,
+ * the result has the writes that really set or edited the value.
  */
 export function marksOfChanges(at: At): Marks {
   const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];

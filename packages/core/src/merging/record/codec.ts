@@ -43,8 +43,9 @@ export interface Encoding {
 }
 
 /**
- * Encodes the tree of a change record, without the receipts and the annex, which {@link withFront} adds. Release 0.2
- * cannot read the compact format (`isCompact`), and ignores such a record.
+ * Encodes the tree of a change record. The receipts of its increments and its annex are not included: {@link withFront}
+ * puts them before these bytes. `isCompact` selects a smaller format, which writes equal entries only once
+ * (compact.ts). Release 0.2 cannot read that format, and ignores such a record.
  */
 export function encodeRecord(
   root: ChangeNode,

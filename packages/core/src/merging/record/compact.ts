@@ -74,9 +74,10 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
     const { tally } = entry;
     scratch.reset();
     encoder.entry(entry, false);
-    // The compact format lets several nodes share one encoded entry, but that must not happen to a counter's entry with
-    // receipts. Receipts are stored in front of the record's tree, and each entry takes the next ones when it is
-    // decoded. A shared entry is decoded only once.
+    // The compact format of a change record writes equal entries only once, and lets several paths share them. That
+    // must not happen to a counter's entry with receipts. Receipts are stored in a separate list before the record, and
+    // decoding an entry consumes the next ones from that list. A shared entry is decoded only once, so the second
+    // counter's receipts would be left over.
     const isAlone = tally?.receipt !== undefined || tally?.totals.some(({ receipts }) => receipts.length > 0) === true;
     const key = isAlone ? `#${entries.size}` : encodeBase64url(scratch.view());
     return entries.get(key) ?? entries.set(key, entries.size + 1).size;
@@ -129,8 +130,9 @@ export function readCompact(reader: Reader, decoder: Decoder, valueBytes: number
 }
 
 /**
- * The most nodes to which a record may expand. Nested groups multiply, so a small faulty record could otherwise fill
- * the memory. `bytes`: the size of the value plus that of the encoded nodes.
+ * The most paths to which a change record in the compact format may expand. That format stores a subtree once for a
+ * whole group of paths, and the subtree may have such groups too. Their sizes multiply, so a small faulty record could
+ * otherwise fill the memory. `bytes` is the size of the value plus that of the encoded record.
  */
 export function compactNodesMax(bytes: number): number {
   return bytes + 65_536;

@@ -59,8 +59,9 @@ export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
 }
 
 /**
- * Whether this version was written by an import or an undo (copies/copies.ts), as a copy of a version that had created
- * its key. That is, the original's writer had seen no other write of the key (see {@link isFirst}).
+ * An import or an undo restores earlier versions by writing copies of them (copies/copies.ts). This tells whether
+ * `version` is such a copy, and its original was a first write: one whose writer had seen no other write of the key
+ * (see {@link isFirst}).
  */
 export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
   const { entry, children } = recordOf(version, text);

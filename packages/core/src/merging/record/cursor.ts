@@ -2,6 +2,9 @@
  * One path in one version: its value, and what the version's record says about it. Most paths have no entry, so a
  * cursor also keeps what it has inherited from the entries above.
  *
+ * `ownMarks` has the writes of the entry that applies to the path itself, and `marks` adds those of all entries below
+ * it. If the write A1 has created a value, and B1 has changed `/address/city`:
+ *
  *     record   ""  marks A1      /address/city  marks B1
  *
  *     cursor at /name      ownMarks A1   marks A1
@@ -19,14 +22,17 @@ import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally
 
 /** What a path inherits from the change record's entries for the enclosing objects and lists. */
 export interface Above {
-  /** The record's entry for the nearest enclosing path that has one. */
+  /**
+   * The entry that a path inherits if it has none of its own: that of the nearest object or list around it which has
+   * one.
+   */
   readonly entry: PathEntry;
   /** The writes that may have removed this path or one below it, collected from all entries above. */
   readonly removals: Marks;
   /**
-   * The writes that may have removed this very path from its parent. It is set only if the parent's entry lists the
-   * removals of its direct children separately from deeper ones (`PathEntry.isShallow`). `removals` then has only the
-   * writes that may have removed something below this path.
+   * The writes that may have removed the inheriting path itself, say `/a/b`, from its parent `/a`. It is set only if
+   * the entry of `/a` lists the removals of its direct children separately (`PathEntry.isShallow`). The field
+   * `removals` of this object then has only the writes that may have removed deeper paths, such as `/a/b/c`.
    */
   readonly gone?: Marks;
 }
@@ -110,7 +116,10 @@ export class Cursor {
     return this.node?.children === undefined || this.node.shape === shape ? this : this.bounded(this.marks);
   }
 
-  /** A cursor for the same value, whose record says only that nothing in it has changed after `marks`. */
+  /**
+   * The same path and value, with a less precise change record: one entry, which says only that nothing at or below the
+   * path has changed after the writes in `marks`.
+   */
   bounded(marks: Marks): Cursor {
     return new Cursor(this.value, leafOf(boundOf(marks, marks, this.stamp)), this.above);
   }

@@ -47,8 +47,9 @@ export class Decoder {
     protected readonly reader: Reader,
     private readonly version: MergeVersion,
     /**
-     * The encoded receipts of the record's increments that no running total of a counter has taken yet. They are stored
-     * in the order of the totals, so each total takes its own from the front when it is decoded.
+     * The receipts of the record's increments that have not been decoded yet. The receipts of all counters are stored
+     * in one list, in the same order as the counters' running totals. So decoding a total removes its receipts from the
+     * front of these bytes.
      */
     private receipts: Uint8Array,
     newest = reader.uvarint(),
@@ -103,8 +104,9 @@ export class Decoder {
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
     // The version's vector clock was pruned, and has lost one of the dots in these marks. No later version's clock
-    // would cover that dot, so the path would always look changed. Use an upper bound instead: later dots of the same
-    // nodes (old-starts.ts) if there are any, and otherwise the version's own dot.
+    // would cover that dot, so the path would always look changed. Use an upper bound instead. If the clock has a write
+    // from a much later start of the same node, that serves, because whoever has seen it is taken to have seen the lost
+    // write too (old-starts.ts). Otherwise use the version's own dot.
     this.forgotten++;
     return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.own;
   }

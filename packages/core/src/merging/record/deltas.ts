@@ -24,8 +24,9 @@ import { Successor, textFrom, type Range } from "./successor.js";
 import type { Trail } from "./trail.js";
 
 /**
- * An earlier value with less JSON than this is stored as a secret share of the whole value, which is then hardly larger
- * than a delta.
+ * A change record stores a long earlier value as an encrypted diff against the new value (a *delta*), if it has at
+ * least this many characters of JSON. A shorter one is stored as a secret share of the whole value, which is then
+ * hardly larger than the diff.
  */
 const DELTA_CHARS_MIN = 200;
 const REVISION = 2;
@@ -43,14 +44,15 @@ interface Delta {
   readonly keyShare: Uint8Array;
   /**
    * The earlier value, as a diff against the value that replaced it: the ranges to copy from that value, and the
-   * remaining text, encrypted. If there are ranges, the encrypted bytes begin with a second key, which decrypts
-   * `bridge`.
+   * remaining text, encrypted with the key of which `keyShare` is a share. A later write may replace the value from
+   * which the ranges are copied, and then adds a second encrypted diff (`bridge`) that restores them. So if there are
+   * ranges, the encrypted bytes begin with the key for that second diff.
    */
   readonly layer: Layer;
   /**
-   * A second diff, which is added when the path is written once more. `layer` copies text from a value that the version
-   * then no longer has. This diff rebuilds that text from the newest value, so that the earlier value stays
-   * recoverable.
+   * A second diff, which is added when the path is written once more. Suppose that the path held v1, then v2, and now
+   * holds v3. `layer` rebuilds v1 by copying text from v2, which the version no longer has. This diff rebuilds that
+   * copied text from v3, so that v1 stays recoverable.
    */
   readonly bridge: Layer | undefined;
 }
@@ -61,8 +63,9 @@ interface Layer {
 }
 
 /**
- * A sealed (unreadable) earlier value, together with the present value at the same path in the same version. A delta
- * needs the present value, because it copies from it.
+ * A sealed (unreadable) earlier value, together with the present value at the same path in the same version
+ * (`successor`). A long earlier value is sealed as an encrypted diff, which copies text from the present value, so both
+ * are needed to recover it.
  */
 export interface Share {
   readonly sealed: Sealed;
@@ -70,8 +73,9 @@ export interface Share {
 }
 
 /**
- * Stores the earlier values of one path as encrypted deltas from its new value, for one write that replaces `old` by
- * `next`.
+ * Stores the earlier values of one path as encrypted diffs against its new value, for one write that replaces `old` by
+ * `next`. They are encrypted so that overwritten data cannot be read from one version. The key is a hash of the earlier
+ * value, and each version stores only a secret share of it.
  */
 export class DeltaSealer {
   readonly #next: Successor;
@@ -99,9 +103,10 @@ export class DeltaSealer {
     next: Json | undefined,
   ) {
     this.#old = new Successor(old);
-    // The old value is stored as a diff against the new one, but it copies from the new one only if both have the same
-    // type. If the new value is an object, say, later writes change it member by member. They would not update this
-    // diff, which would then copy the wrong text.
+    // The old list or string is stored as a diff against the new value, but it copies from the new value only if that
+    // has the same type. A later write replaces a list or a string as a whole, and updates this diff then. If the new
+    // value is an object, say, later writes change it member by member. They would not update this diff, which would
+    // then copy the wrong text.
     this.#next = new Successor(typeof old === typeof next && isJsonList(old) === isJsonList(next) ? next : undefined);
   }
 
@@ -111,8 +116,10 @@ export class DeltaSealer {
    * decision must depend on `value` alone, because two writers can recover it only if both have sealed it in the same
    * way.
    *
-   * `point` returns the x coordinate for the secret share of the encryption key, or 0 to keep the value readable. If
-   * more than `charsMax` characters of the value are missing from the new one, only the digest is kept.
+   * The diff's encryption key is the height at 0 of a secret line, and this version stores the line's height at one x.
+   * `point` returns that x. If it returns 0, the key itself is stored, and the value stays readable.
+   *
+   * If more than `charsMax` characters of `value` are missing from the new value, only the digest is kept.
    */
   seal(value: Json, since: Marks, point: () => number, charsMax: number): Sealed | undefined {
     const canonical = canonicalJson(value);
@@ -139,12 +146,12 @@ export class DeltaSealer {
   }
 
   /**
-   * Keeps the path's second earlier value recoverable after this write. `earlier` is the value before `old`, and is
-   * stored as an encrypted diff (a delta) that copies ranges from `old`. This write replaces `old`, so it adds a
-   * *bridge*: a second diff that rebuilds just those ranges from the new value.
+   * Keeps an earlier value recoverable when its path is written a second time. Suppose that the path held v1
+   * (`earlier`), then v2 (`this.old`), and that this write stores v3. The record has v1 as an encrypted diff that
+   * copies ranges of text from v2, which is about to be replaced. So this adds a *bridge*: a second diff that rebuilds
+   * just those ranges from v3.
    *
-   * The bridge has nothing else of `old`. So it does not reveal text that the previous write inserted and this write
-   * removes.
+   * The bridge has nothing else of v2. So it does not reveal text that was inserted in v2 and is removed in v3.
    */
   bridged(earlier: Earlier): Earlier {
     const { hashing } = this.trail;
@@ -164,18 +171,19 @@ export class DeltaSealer {
 }
 
 /**
- * Recovers a path's earlier value from the encrypted diffs (deltas) that different versions keep of it. Each delta has
- * one secret share of the encryption key. All `shares` must have that value's digest. Returns undefined if they are not
- * enough to recover it.
+ * Recovers a path's earlier value that several versions have replaced. Each keeps the value's digest, an encrypted diff
+ * (a delta) against its own new value, and one secret share of the encryption key. All of `shares` must have the same
+ * digest, and so stand for the same earlier value. Returns undefined if they are not enough to recover it.
  */
 export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hashing): Json | undefined {
   const deltas = shares.flatMap(({ sealed, successor }) => {
     const delta = decoded(sealed, hashing);
     return delta === undefined ? [] : { ...delta, successor, digest: sealed.digest };
   });
-  // A delta normally needs the key share from a second delta. An earlier release stores no delta, but a share of the
-  // whole value, which is of no use for that. A delta that copies all of the old value from the new one has nothing to
-  // decrypt, though. So in that case the deltas are tried with a dummy key.
+  // Decrypting a delta (an earlier value stored as a diff) takes two versions' secret shares of its key. A version from
+  // an earlier release has no share of the key, but one of the whole value, which does not help. Still, a delta that
+  // copies all of the earlier value from the new one has nothing to decrypt. So if there is a version from such a
+  // release, try the deltas with a dummy key, and let the digest show whether that worked.
   const hasWhole = shares.some(({ sealed }) => sealed.share !== undefined && !isDelta(sealed));
   const key = keyFrom(deltas) ?? (hasWhole ? new Uint8Array(KEY_BYTES) : undefined);
   if (key === undefined) return undefined;
@@ -215,9 +223,12 @@ function jsonOf(delta: Delta, key: Uint8Array, successor: Successor, hashing: Ha
 }
 
 /**
- * Derives the key for encrypting an earlier value, by hashing a value's JSON and its path. The digest of a sealed value
- * also hashes the dots of the writes that set it, but the key cannot. A writer does not know its own dot yet, and an
- * import or an undo renames the dots of other writes.
+ * Derives an encryption key by hashing a path and `json`. For the diff that stores an earlier value, `json` is that
+ * earlier value itself. For the second diff that a later write adds (`Delta.bridge`), it is the value in between, from
+ * which the first diff copies.
+ *
+ * The digest of a sealed value also hashes the dots of the writes that set it, but the key cannot. A writer does not
+ * know its own dot yet, and an import or an undo renames the dots of other writes.
  */
 function keyOf(purpose: Uint8Array, json: string, trail: Trail): Uint8Array {
   return trail.hashing.keyedHash(purpose, bytesOf(trail.salt([]) + json, trail.hashing)).slice(0, KEY_BYTES);
@@ -257,9 +268,12 @@ function nonceOf(x: number): Uint8Array {
 }
 
 /**
- * The nonce for encrypting `Delta.bridge`, the second diff that an earlier value gets when its path is written again.
- * The bridges of all lines of a text use the same key, so each needs its own nonce. It is taken from the line's first
- * encrypted diff, which differs between lines.
+ * The nonce for encrypting `Delta.bridge`. An earlier value is stored as a diff against the value that replaced it
+ * (`layer`), encrypted so that overwritten data is not readable. When that value is replaced in turn, a second
+ * encrypted diff, the bridge, rebuilds the text that `layer` copies from it.
+ *
+ * The bridges of all lines of a text use the same key, so each needs its own nonce. The first encrypted bytes of
+ * `layer` serve, because they differ between lines.
  */
 function bridgeNonceOf({ layer }: Delta): Uint8Array {
   return layer.secret.subarray(0, KEY_BYTES);
@@ -297,7 +311,8 @@ function encoded({ x, keyShare, layer, bridge }: Delta, { text }: Hashing): Uint
     for (const { gap, from, count } of ranges) for (const number of [gap, from, count]) writer.uvarint(number);
     writer.blob(secret);
   }
-  // Pad to a multiple of four bytes. Earlier releases reject a record with a share of any other length.
+  // Pad the encoded diff to a multiple of four bytes. It is stored in the field in which earlier releases expect a
+  // secret share, and they reject a record in which that field has any other length.
   while (writer.length % 4 !== 0) writer.u8(0);
   return writer.take();
 }

@@ -1,11 +1,12 @@
 /**
  * Creates and recognizes the change record's entries for *derived* values: defaults and migrated fields that a client's
- * schema has computed, and that the write has stored without changing them (write/derived.ts). A merge lets any real
- * change win over such a value.
+ * schema has computed, and that the application has then stored as the schema gave them (write/derived.ts). A merge
+ * lets any real change win over such a value.
  *
- * The format has no flag for this, so the entry is recognized by a combination of fields. `isExact` is false, and
- * `marks` and `removals` both name the storing write. The entry also has a tally, as a counter does, but without
- * totals. The tally's `base` names the writes from whose data the value was derived.
+ * The format has no flag for this, so the entry is recognized by a combination of fields that an ordinary write does
+ * not produce. `isExact` is false, and both `marks` and `removals` (the writes that may have removed paths below) name
+ * the storing write. The entry also has a tally, as a counter does, but without totals. The tally's `base` names the
+ * writes from whose data the value was derived.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Cursor } from "./cursor.js";
@@ -14,9 +15,11 @@ import { boundOf, eachEntry, type PathEntry } from "./record.js";
 
 /**
  * The change record's entry for a default or a migrated field that a client's schema has computed, and that this write
- * stores unchanged. `since` names the writes from whose data it was computed. A merge does not count the value as a
- * change against a version that has seen those. To have it count as one anyway, the caller passes this write itself as
- * `since`.
+ * stores unchanged. `since` names the writes from whose data the value was computed. Against a version that has seen
+ * those writes, a merge does not count the value as a change.
+ *
+ * A caller may pass this write itself as `since`. The value then does count as a change, and the entry only shows that
+ * a schema was at work, for example by giving IDs to a list's elements.
  */
 export function derivationEntry(since: Marks): PathEntry {
   return { ...boundOf(OWN, OWN, OWN_STAMP), tally: { base: since, totals: [] } };
@@ -29,8 +32,10 @@ export function isDerivation(entry: PathEntry | undefined): boolean {
 }
 
 /**
- * Marks the entry of a removed field as the work of a schema migration. `since` names the writes whose data was
- * migrated. The entry stays exact, so the removal still conflicts with a concurrent change of that field.
+ * Notes in the entry of a removed field that a schema migration has removed it, and not a user. `since` names the
+ * writes whose data was migrated. The enclosing object can then still count as only derived (see
+ * {@link isOnlyDerived}). The entry still proves that the field was removed (`isExact`), so the removal conflicts with
+ * a concurrent change of that very field.
  */
 export function withDerivedRemoval(entry: PathEntry, since: Marks): PathEntry {
   return { ...entry, tally: { base: since, totals: [] } };

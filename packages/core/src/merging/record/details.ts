@@ -13,8 +13,9 @@ import type { Copy, PathEntry, Kept } from "./record.js";
 
 export interface Detailed extends Place {
   /**
-   * The path's entry without its earlier values, which is the minimum to keep. Undefined if `keepDetails` must leave
-   * this path alone.
+   * The path's entry without its earlier values, which is the minimum to keep when a record is trimmed. `keepDetails`
+   * starts from this, and adds the earlier values back if there is space. It is undefined if `keepDetails` has nothing
+   * to choose: the path has no entry, carries a conflicting value, or was dropped permanently.
    */
   outline: PathEntry | undefined;
   /** Whether the path was removed. The whole entry of such a path is optional, and is dropped if space is short. */
@@ -65,9 +66,10 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   };
   add(own, room, withLastValue);
   add(own, room);
-  // The entries of earlier writes first get only a short form of their most recent earlier value. That is cheap, and
-  // lets a merge see whether a concurrent writer without a change record has changed the path. The remaining details
-  // only let a conflict show its common ancestor.
+  // Now divide the remaining space among the entries of earlier writes. In the first two passes, each gets only its
+  // most recent earlier value, and of a sealed value only the digest (`withLastValue`). That is cheap, and lets a merge
+  // see whether a concurrent writer without a change record has changed the path. The later passes add the secret
+  // shares and the second earlier values, which only let a conflict show its common ancestor.
   add(old, used + (room - spare - used) / 4, withLastValue);
   add(present, used + (room - spare - used) / 2, withLastValue);
   add(present, room - spare);

@@ -21,13 +21,17 @@ import { eachDecodedChild, type Spot, type StoredChild, type StoredRecord } from
 
 /** What the encoder measures as it goes, so that fitting.ts need not walk through the record again. */
 export interface Measures {
-  /** The encoded size of each node without its children, with parents before their children. */
+  /**
+   * The encoded size of each node in the change record's tree, without its children. Parents come before their
+   * children.
+   */
   sizes: number[];
-  /** The length of the longest list of marks. */
+  /** The number of dots in the longest list of marks in the change record. */
   marksMax: number;
   /**
-   * Set if the encoder has copied the bytes of some nodes from the old record without decoding them. `sizes` does not
-   * include those nodes.
+   * Set if the encoder has copied some subtrees of the change record from the previous version's record, without
+   * decoding them. `sizes`, which has the encoded size of each node in the tree, then lacks the nodes of those
+   * subtrees.
    */
   hasCopies?: boolean;
 }

@@ -1,7 +1,8 @@
 /**
- * Keeps a record within its size limit (I275, I625). The outline has priority: which write has last changed each path
- * that has a value. The remaining space goes to details, the newest first: earlier values, and the names of removed
- * paths. For example, 100 writes each replace one of 100 short fields:
+ * Keeps a record within its size limit (I275, I625), which for a small value is the size of that value plus 512 bytes.
+ * The outline has priority: which write has last changed each path that has a value. The remaining space goes to
+ * details, the newest first: earlier values, and the names of removed paths. For example, 100 writes each replace one
+ * of 100 short fields:
  *
  *     value     1,191 bytes, so the record may take 1,703
  *     outline   all 100 fields keep an entry that names their write
@@ -37,7 +38,10 @@ export interface Fitting extends Encoding {
    * too long.
    */
   readonly read: Marks;
-  /** Is called once before a record that is too large is trimmed. It may add entries to the record. */
+  /**
+   * Is called once before a record that is too large is trimmed. It may add entries for paths that must not be affected
+   * by the trimming, such as unchanged counters (idle-counters.ts).
+   */
   readonly beforeCut?: (() => unknown) | undefined;
 }
 
@@ -52,9 +56,11 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
   const measures: Measures = { sizes: [], marksMax: 0 };
   let bytes = encodeRecord(root, fitting, false, measures);
-  // Encode the record again in two cases: if a list of marks is too long, or if the record is too large and the encoder
-  // has copied some nodes from the old record without decoding them. `limitOf` needs the size of every node, which the
-  // encoder measures only for decoded ones. `shortenMarks` visits all nodes, and so decodes them.
+  // Encode the record again in two cases:
+  // - A list of marks is too long. `shortenMarks` replaces it by a shorter upper bound.
+  // - The record is above its usual size limit, and the encoder has copied some subtrees from the old record without
+  //   decoding them. `limitOf`, which may allow a higher limit, needs the size of every node, and the encoder measures
+  //   only decoded ones. Here `shortenMarks` is called because visiting all nodes decodes them.
   if (measures.marksMax > MARKS_MAX || (measures.hasCopies === true && bytes.length > recordBytesMax(valueBytes))) {
     shortenMarks(root, fitting.read);
     measures.sizes = [];
@@ -78,11 +84,14 @@ export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
 
 interface Part extends Detailed {
   readonly below: Part[];
-  /** The stamp of the last change at or below this node. */
+  /** The timestamp of the last change that the change record shows at this path or below it. */
   stamp: number;
   /** Whether the write that is being recorded has changed this path or one below it. */
   isOwn: boolean;
-  /** Whether this write carries a candidate at this path or below it. */
+  /**
+   * Whether the write that is being recorded stores a conflicting value again at this path or below it, to keep its
+   * conflict open.
+   */
   isCarried: boolean;
   /**
    * Whether this path, or one below it, has an entry that merges need however old it is, such as that of a counter (see
@@ -139,9 +148,9 @@ class Trimmer {
     const isCandidate = carriedBy(full) !== undefined;
     const isRemoved = node !== this.root && full?.isAbsent === true && !isCandidate && node.children === undefined;
     const isOwn = full?.marks === OWN;
-    // Even a trimmed entry normally says which write created its path, so that a merge can tell that a version which
-    // never saw the path has not removed it. An element of a set does not need that, because an addition wins over a
-    // concurrent removal anyway.
+    // Even without its earlier values, an entry normally says which write created its path. If another version lacks
+    // the path and has not seen that write, a merge then knows that it has not removed the path. An element of a set
+    // does not need that, because an addition wins over a concurrent removal anyway.
     const entry =
       full === undefined || isCandidate ? full : isInSet ? withEarlier(full, NO_EARLIER) : withoutValues(full);
     const part: Part = {
@@ -175,15 +184,22 @@ class Trimmer {
   }
 
   /**
-   * Shrinks a change record that is too large even without its earlier values, and now takes `size` bytes. It drops the
-   * oldest entries, or switches to the compact format, which writes equal entries only once. The goal is `room` bytes,
-   * or `roomMax` if the entries of the write that is being recorded need more. Returns the new size.
+   * Shrinks a change record that is too large even without its earlier values, and now takes `size` bytes. Returns the
+   * new size. It tries these steps in order, until the record fits into `room` bytes:
+   * 1. Drop the entries that are no longer recent.
+   * 2. Switch to the compact format, which writes equal entries only once. If that saves little, first try to do
+   *    without it, by dropping more entries of earlier writes.
+   * 3. Drop any entries of earlier writes, the oldest first.
+   * 4. Drop the largest of the values that carried conflicts keep from before the conflict.
+   * 5. Drop entries of the write that is being recorded too, but only down to `roomMax` bytes.
    */
   #shrink(size: number, room: number, roomMax: number): number {
-    // Sort the record's nodes into the order in which they are dropped: the oldest first, but those that merges always
-    // need (`isCounted`) and those of this write (`isOwn`) last. A child must be dropped before its parent. That holds
-    // because a parent has the flags and the newest stamp of its children, children come first in `#parts`, and the
-    // sort is stable.
+    // The record is too large, so sort the nodes of its tree into the order in which they are given up. The oldest come
+    // first. Last come those that merges need however old they are, such as the entries of counters (`isCounted`), and
+    // those of the write that is being recorded (`isOwn`).
+    //
+    // A child must be dropped before its parent. That holds because a parent has the flags and the newest stamp of its
+    // children, children come first in `#parts`, and the sort is stable.
     const rank = ({ isOwn, isCounted }: Part): number => 2 * Number(isOwn) + Number(isCounted);
     const all = this.#parts
       .filter(({ isRemoved, isCarried }) => !isRemoved && !isCarried)
@@ -222,8 +238,9 @@ class Trimmer {
     for (let count = 0, left = size; ;) {
       count += Math.ceil(((parts.length - count) * (left - goal)) / (left - least));
       if ((left = sizeWithout(count)) > room) continue;
-      // The entries that were just dropped must stay dropped. `keepDetails` later fills any remaining space with
-      // optional entries, but it skips those whose `outline` is undefined.
+      // The entries that were just dropped from the change record must stay dropped. `keepDetails` later fills any
+      // remaining space, starting from each path's minimal entry (`outline`). It skips the paths that have none, so
+      // clear that field.
       for (const part of parts.slice(0, count)) for (const each of [part, ...part.below]) each.outline = undefined;
       return left;
     }

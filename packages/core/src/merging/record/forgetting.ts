@@ -1,6 +1,7 @@
 /**
  * Makes a record smaller by making it less precise, but never wrong. A dropped entry is folded into its parent's, which
- * becomes an upper bound:
+ * becomes an upper bound. In this example, the write A1 has created the value (the root path, `""`), B1 has changed
+ * `/a`, and C1 has changed `/b`:
  *
  *     before              ""  marks A1, exact            /a  marks B1, exact     /b  marks C1, exact
  *     after dropping /a   ""  marks A1, B1, not exact                            /b  marks C1, exact
@@ -28,9 +29,9 @@ export interface Place {
 }
 
 /**
- * Builds the smaller change record, once it is decided which nodes to drop (`Place.isDropped`). It leaves those nodes
- * out, and adds their dots to their parents' entries, so that no change is hidden. `above` is the entry of the nearest
- * enclosing path that has one.
+ * Builds the trimmed form of a change record that was too large, once it is decided which nodes of its tree to drop
+ * (`Place.isDropped`). It leaves those nodes out, and adds their dots to their parents' entries, so that no change is
+ * hidden. `above` is the entry of the nearest enclosing path that has one.
  */
 export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): ChangeNode {
   const nearest = (own ?? above) as PathEntry;
@@ -73,17 +74,19 @@ function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, drop
     isAbsent: false,
     stamp,
     earlier,
-    // The parent is an object or a list. Its tally matters only if it names a put that has overwritten the counters
-    // inside.
+    // This entry is for the object or list whose children's entries were dropped. It is no counter, but it may have a
+    // tally that names a put which has overwritten the counters inside it (`assigned`). Keep such a tally, so that a
+    // merge does not mistake their new numbers for increments.
     tally: nearest.tally?.assigned && nearest.tally,
     isShallow,
   };
 }
 
 /**
- * The `marks` that an entry needs when it gets the flag `isShallow`. Without that flag, the entry's `removals` name the
- * writes that may have removed any path below it. With the flag, they only stand for removals of its direct children.
- * So the old `removals` are added to `marks`, which then covers the deeper ones.
+ * An entry's `removals` normally name the writes that may have removed any path below it. When trimming drops the
+ * entries of removed children, the parent gets the flag `isShallow`, and its `removals` then stand only for removals of
+ * its direct children. The writes that may have removed deeper paths must be among its `marks` instead. This returns
+ * those `marks`: the old ones plus the old `removals`.
  */
 export function coveringDeep({ marks, removals, isShallow }: PathEntry): Marks {
   return isShallow === true ? marks : unionOf([marks, removals]);
@@ -96,8 +99,9 @@ export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): Path
 }
 
 /**
- * A change record's entry without the earlier values of its path. It still says which write created the path. The entry
- * of a carried conflicting value keeps what identifies it as one, and loses only the value from before the conflict.
+ * A change record's entry without the earlier values of its path. It still says which write created the path. If the
+ * entry carries a conflicting value, it loses only the value from before the conflict. It keeps the marker `open` and
+ * the writes that set the conflicting value, so a merge still finds the conflict.
  */
 export function withoutValues(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;

@@ -1,7 +1,8 @@
 /**
- * An unchanged counter has no entry, so it inherits the entry above it. When a full record is trimmed, later writes are
- * folded into that entry. A merge would then suspect them of having changed the counter, and could not compute its sum.
- * So the writer gives the counter its own entry first.
+ * An unchanged counter has no entry, so it inherits the entry above it. When a record is too large and is trimmed,
+ * later writes are folded into that entry. A merge would then suspect them of having changed the counter, and could not
+ * compute its sum. So before trimming, the writer gives the counter its own entry. Here the write A1 has created a
+ * value with the counter `/stock`, and B1 has changed `/note`:
  *
  *     before trimming           ""  marks A1        /note  marks B1
  *     trimmed, without this     ""  marks A1, B1                          B1 may have changed /stock
@@ -14,15 +15,18 @@ import { leafOf, type ChangeNode } from "./record.js";
 import type { Trail } from "./trail.js";
 
 /**
- * Before a change record is trimmed, unchanged counters get entries of their own, so that they do not seem changed
- * afterwards. At most this many in one value do, because entries for thousands of counters would be larger than the
- * value.
+ * Trimming a change record folds entries into their parents, so a counter that only inherits its parent's entry would
+ * seem changed by other paths' writes. Counters therefore get entries of their own first. This is the most counters in
+ * one value that get one, because entries for thousands of counters would be larger than the value.
  */
 const COUNTERS_MAX = 64;
 
 /**
- * Gives each unchanged counter its own entry in the record of `root`, up to `COUNTERS_MAX` counters. Trimming the
- * record then cannot make it look as if later writes had changed them. Returns whether an entry was added.
+ * Gives up to `COUNTERS_MAX` counters in the record of `root` their own entry with a tally, unless they have one, or
+ * the write that is being recorded has set them. Returns whether an entry was added.
+ *
+ * This is done before the record is trimmed, which folds the entries of other paths into their parents. A counter that
+ * inherited such a parent's entry would seem changed by those writes, and a merge could no longer compute its sum.
  */
 export function addIdleCounters(trail: Trail, root: Cursor): boolean {
   let left = COUNTERS_MAX;

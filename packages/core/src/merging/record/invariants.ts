@@ -3,8 +3,9 @@
  * them would be stored, and then be misread or count as damaged, so that later merges report needless conflicts.
  *
  * A failed assertion ends the process, and a new record includes entries from stored records, which a client may have
- * made. So assert here only what the decoder enforces too, or what concerns the placeholders of the write itself, which
- * the decoder never returns. The other invariants in record.ts and provenance.ts hold for every correct writer, but the
+ * made. So assert here only what the decoder enforces too, or what concerns fields that the decoder never returns.
+ * Those are the placeholders for the new write's own dot and increment (`OWN`, `Tally.own`), which are needed because
+ * the write has no dot yet. The other invariants in record.ts and provenance.ts hold for every correct writer, but the
  * merge must not crash without them.
  */
 import { assert } from "../../base/assert.js";

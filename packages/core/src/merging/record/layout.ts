@@ -4,14 +4,16 @@ export const ENTRY = 1;
 export const EXACT = 2;
 export const REMOVED = 4;
 /**
- * A flag for an encoded entry that has `removals`, the dots of the writes that may have removed paths below it. They
- * equal the entry's marks, and so are not stored, unless `OTHER_REMOVALS` is set too.
+ * A flag for an encoded entry that has `removals`. That list has the dots of all writes that may have removed a path
+ * below the entry, for removed paths that have no entry to name the exact write. With this flag alone, the list equals
+ * the entry's marks, and is not stored. If `OTHER_REMOVALS` is set too, it is stored separately.
  */
 export const REMOVALS = 8;
 /**
- * A flag for an entry whose `removals` are stored as a separate list. If the flag `REMOVALS` is not set too, they apply
- * only to the path's direct children (`isShallow`). Release 0.2 applies them to all paths below, which can only make it
- * report more conflicts.
+ * An entry's `removals` are the writes that may have removed paths below it. This flag says that they are stored as
+ * their own list, after the entry's marks. With the flag `REMOVALS` set too, they apply to all paths below. Without it,
+ * they apply only to the path's direct children (`isShallow`). Release 0.2 always applies them to all paths below,
+ * which can only make it report more conflicts.
  */
 export const OTHER_REMOVALS = 16;
 export const EARLIER = 32;

@@ -59,8 +59,10 @@ function unionOfTwo(a: Marks, b: Marks): Marks {
 }
 
 /**
- * Whether one of these actor lifetimes was made up by an import or an undo for the history of its copies
- * (copies/copies.ts), and the clock `other` has no event of it.
+ * An import or an undo writes copies of earlier versions. In their clocks, it replaces the real actors by those of a
+ * made-up lifetime (copies/copies.ts). This tells whether `lifetimes` has such a lifetime of which the clock `other`
+ * knows nothing. If so, the version with that clock may have the same writes under their original dots, and a merge
+ * must take care not to count them twice.
  */
 export function hasUnseenCopy(lifetimes: readonly Omit<Actor, "chain">[], other: VersionVector): boolean {
   return lifetimes.some((each) => each.instance === COPIED_INSTANCE && other.runsOf(each.instance, each).length === 0);

@@ -2,7 +2,8 @@
  * Each restart of a node adds new entries (a *lifetime*) to the vector clocks of the keys that it writes. A clock that
  * is full drops the oldest lifetimes. But change records still name writes from them, which no clock would then cover.
  * A writer that has seen a write from a much later start of the same node has seen those old writes too, so that later
- * dot stands in for them (I660).
+ * dot stands in for them (I660). The clock must have at least `LATER_MIN` later lifetimes of the node, and the middle
+ * one is used:
  *
  *     an entry names    a write from start 3 of node A
  *     the clock has     a write from each of the starts 11 to 20 of node A
@@ -16,11 +17,13 @@ const LATER_MIN = 8;
 
 /**
  * A change record may name a write of this actor that the version's vector clock no longer covers, because the clock
- * was pruned. This finds a dot to use instead: the first write after a later restart of the same node, since whoever
- * has seen that is taken to have seen the old write too.
+ * was pruned. This finds a dot to use instead: the first write after a much later restart of the same node. A node
+ * normally builds on its own earlier writes of a key, so whoever has seen the later write is taken to have seen the old
+ * one too.
  *
- * The restart is the middle one of those that the clock has: old enough that concurrent writers have seen it, and new
- * enough that their clocks still have it. Undefined if there are too few later restarts.
+ * The clock may have writes from many later restarts of that node, and this takes the middle one of those restarts. It
+ * is old enough that concurrent writers have seen it, and new enough that their clocks still have it. Undefined if
+ * there are too few later restarts.
  */
 export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot | undefined {
   const later = clock.lifetimes.filter((each) => each.instance === instance && each.boot > boot && each.runs[1] !== 0);

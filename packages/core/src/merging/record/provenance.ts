@@ -15,10 +15,11 @@ import { checksumOf } from "./checksum.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 
 /**
- * The identity and the last changes of one item: an element of a list, or a line of a text.
+ * The identity and the last changes of one item: an element of a list, or a line of a text. The identity consists of
+ * the write that put the item at its position (`born`), and the item's number within that write (`index`).
  *
- * Invariant: no two items of a sequence have the same `born` and `index`, and neither changes while the item stays in
- * its place. invariants.ts asserts the invariants that are marked "asserted".
+ * Invariant: no two items of a sequence have the same identity, and it does not change while the item stays in its
+ * place. Some fields below have further invariants, of which invariants.ts checks those that say "asserted".
  */
 export interface Origin {
   /**
@@ -29,20 +30,26 @@ export interface Origin {
    */
   readonly born: Marks;
   /**
-   * The item's number among those that the write `born` has inserted or moved. `born` is empty for an item that the
-   * list or text already had when its provenance began, and this is then the item's index at that time. For a moved
-   * element, the high bits also hold its {@link weightOf weight}, which decides between concurrent moves.
+   * The item's number among the items that one write has inserted or moved. The field `born` names that write.
+   *
+   * A list or a text may already have items when its change record first gets a provenance for it. No write is known
+   * for those items, so `born` is an empty list, and this is the item's index at that time.
+   *
+   * For a moved element, the high bits also hold its {@link weightOf weight}, which decides between concurrent moves.
    *
    * Invariant: it is not negative (asserted), and insertions and removals around the item do not change it.
    */
   readonly index: number;
   /**
-   * The base of the item's {@link tagOf tag}, which is `name + index`. The tag is an ID by which a merge recognizes the
-   * item after a move, or when a retry has inserted it a second time. `name` is normally taken from the idempotency key
-   * of the write that inserted the item. If it is 0, a hash of `born` is used instead.
+   * The number from which the item's {@link tagOf tag} is computed: the tag is `name` plus `index`, the item's number
+   * within its write. By the tag, a merge recognizes the item after a move, or when a retry has inserted it a second
+   * time.
    *
-   * Invariant: all attempts of one write give their items the same `name`, and a move adjusts it so that the tag stays
-   * the same.
+   * `name` is normally taken from the idempotency key of the write that inserted the item. If it is 0, a hash of that
+   * write's dot (`born`) is used instead.
+   *
+   * Invariant: all attempts of one write give their items the same `name`. A move gives the item a new `index`, and
+   * changes `name` by the opposite amount, so that the tag stays the same.
    */
   readonly name: number;
   /**
@@ -146,8 +153,9 @@ export function withWeight(index: number, weight: number): number {
 }
 
 /**
- * An item's tag: a 32-bit ID that, unlike `born` and `index`, stays the same when the item is moved. If a retried write
- * has inserted the same item twice, under different dots, both have the same tag.
+ * An item's tag: a 32-bit ID that stays the same when the item is moved. Its identity does not, because that names the
+ * write that put it at its present position. If a retried write has inserted the same item twice, under different dots,
+ * both have the same tag.
  */
 export function tagOf(item: Origin): number {
   return (nameOf(item) + item.index) >>> 0;
@@ -203,8 +211,11 @@ export function itemCount({ runs }: Provenance): number {
 
 /**
  * Applies `change` to all lists of dots in a provenance. An import or an undo uses this to rename the dots
- * (copies/renaming.ts). An item's {@link tagOf tag}, the ID that survives moves and retries, is computed from its dots
- * unless the item has a `name`. So such items get a `name` here, and their tags stay the same.
+ * (copies/renaming.ts).
+ *
+ * That must not change an item's {@link tagOf tag}, the ID that survives moves and retries. The tag is computed from
+ * the item's field `name`, or from a hash of its dots if `name` is 0. So an item without a `name` gets the hash of its
+ * old dots as its `name` here.
  */
 export function withMarks(provenance: Provenance, change: (marks: Marks) => Marks): Provenance {
   const runs = provenance.runs.map((run) => ({
@@ -222,8 +233,11 @@ export function withMarks(provenance: Provenance, change: (marks: Marks) => Mark
 
 /**
  * Converts a provenance to revision 1, the form that release 0.4 reads. That release sees a move as a removal and an
- * insertion. It considers an item removed by any version that lacks it and has seen the write in `changed`. So for a
- * moved item, `changed` must also cover the move.
+ * insertion.
+ *
+ * An item's field `changed` names the last write that replaced its content. Release 0.4 takes an item as removed by any
+ * version that lacks it and has seen that write. A version that has seen the edit, but not a later move, lacks the item
+ * at its new position, and would seem to have removed it. So for a moved item, the move is added to `changed`.
  */
 export function asRevision1(provenance: Provenance): Provenance {
   const runs = provenance.runs.map((run) => {

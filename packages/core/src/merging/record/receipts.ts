@@ -47,9 +47,13 @@ export function hasName(receipts: Uint8Array, name: Uint8Array): boolean {
 }
 
 /**
- * Undoes increments that a retry has applied twice. If several receipts have the same idempotency key, the first is
- * kept, and the amounts of the others are subtracted from their totals. `excess` is the sum of those amounts. `totals`
- * are sorted by actor, so every merge keeps the same receipt.
+ * Undoes increments of a counter that a retry has applied twice. `totals` has the counter's running total for each
+ * actor. Each total has a receipt for each of its recent increments, with the write's idempotency key and the amount
+ * added.
+ *
+ * If several receipts have the same idempotency key, the first is kept, and the amounts of the others are subtracted
+ * from their totals. `excess` is the sum of those amounts. `totals` are sorted by actor, so every merge keeps the same
+ * receipt.
  */
 export function withoutRepeats(totals: readonly Total[]): { readonly totals: Total[]; readonly excess: Decimal } {
   const names = new Set<bigint>();
@@ -74,14 +78,18 @@ export function withoutRepeats(totals: readonly Total[]): { readonly totals: Tot
   return { totals: totals.map(once), excess };
 }
 
-/** The idempotency keys in the receipts of these totals. */
+/**
+ * The idempotency keys of the recent increments in these running totals of a counter. Each total keeps a receipt with
+ * such a key for each of its recent increments.
+ */
 export function namesIn(totals: readonly Total[]): Set<bigint> {
   return new Set(totals.flatMap(({ receipts }) => startsIn(receipts).map((at) => nameAt(receipts, at))));
 }
 
 /**
- * Removes from a counter's total the receipts whose idempotency key is in `names`, but only those of events up to
- * number `n`. The total's sum does not change.
+ * `total` is the sum of one actor's increments of a counter, with a receipt for each recent one. This removes the
+ * receipts whose idempotency key is in `names`, but only for that actor's writes up to its counter `n`. The sum does
+ * not change.
  */
 export function withoutNames(total: Total, names: ReadonlySet<bigint>, n: number): Total {
   const { receipts } = total;
@@ -90,17 +98,19 @@ export function withoutNames(total: Total, names: ReadonlySet<bigint>, n: number
 }
 
 /**
- * Limits the space that the receipts of increments take in a record, which it modifies. It drops old receipts of writes
- * for which `isSettled` says that no unseen attempt can exist. Other receipts are dropped only if they exceed the size
- * limit.
+ * Limits the space that the receipts of increments take in a change record, which it modifies. A receipt lets a merge
+ * notice that a retry has applied an increment twice. `isSettled` says of a write that all its attempts are among the
+ * versions that the present writer has read, so that no duplicate can turn up later. The old receipts of such writes
+ * are dropped. Other receipts are dropped only if all together exceed `sharedLimits.receiptsBytesMax`.
  */
 export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean) | undefined): void {
   const totals = totalsWithReceipts(root);
   if (isSettled !== undefined) {
     for (const total of totals) {
       const { receipts, dot } = total;
-      // Always keep the newer half of a running total's receipts, even if `isSettled` allows dropping them. They are
-      // stored with the value, so they still recognize a retried increment after all replicas have restarted.
+      // Always keep the newer half of a running total's receipts, even those of increments of which no duplicate exists
+      // so far (`isSettled`). A client may still retry such an increment. These receipts are stored with the value, so
+      // they recognize that retry even after all replicas have restarted, and have forgotten what they kept in memory.
       const stays = (at: number): boolean =>
         at >= receipts.length / 2 || !isSettled({ actor: dot.actor, n: numberAt(receipts, at).n });
       total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);
