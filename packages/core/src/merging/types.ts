@@ -120,7 +120,10 @@ export interface Merge {
    * the versions can only be compared byte for byte, so the result has no `value`.
    */
   readonly kind: "json" | "text" | "bytes";
-  /** If `kind` is `bytes`: why the versions could not be parsed, such as "a version is not JSON". */
+  /**
+   * Set if the versions could not be parsed, and so were only compared byte for byte (`kind` is `bytes`). It says why,
+   * such as "a version is not JSON".
+   */
   readonly reason?: string;
   /** The unresolved conflicts. Empty if the merge is complete. */
   readonly open: readonly OpenPath[];
@@ -192,8 +195,9 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    */
   readonly parsed?: { readonly bytes: Uint8Array; readonly value: Json } | undefined;
   /**
-   * The value that the writer has read, as it is stored and as a schema has shown it, or a function that infers this
-   * pair. What the schema has added or converted is not recorded as the writer's change (write/derived.ts).
+   * Two forms of the value that the writer has read: the stored one, and the one that the client's schema showed to the
+   * writer, with defaults and migrations applied. A function that infers both may be given instead. What the schema has
+   * added or converted is not recorded as the writer's change (write/derived.ts).
    */
   readonly start?: Start | ((old: Json, next: Json) => Start | undefined) | undefined;
   /**

@@ -28,9 +28,10 @@ class Build {
   #pageFrom: bigint;
 
   /**
-   * `sharedBits` is the number of leading bits that all key hashes in the tree share. `expected` is the estimated
-   * number of keys, which sizes the tree if the scan takes several pages. `node` restricts the scan to the keys below
-   * that tree node.
+   * Prepares to build a Merkle tree from a scan of the store's index, which returns the keys in pages. `sharedBits` is
+   * the number of leading bits that all key hashes in the tree share. `expected` is the estimated number of keys, which
+   * sizes the tree if they do not all come in the first page. `node` restricts the scan to the keys below that tree
+   * node.
    */
   constructor(
     readonly sharedBits: number,

@@ -101,8 +101,9 @@ export class HashTree {
     if (prefix.level !== tree.level || prefix.level === LEVEL_MAX || subtree.#keys <= FULL_LEAF_KEYS) return;
     const leaf = tree.#leafAt(prefix);
     if (tree.#subtrees.has(leaf)) return;
-    // The subtree's depth was chosen before the leaf had filled up, and it does not subdivide the leaf at all. Queue
-    // the leaf, so that a deeper subtree is built for it.
+    // A leaf with too many keys is subdivided by a subtree of its own. The depth of `subtree` was chosen when its build
+    // began, for the few keys that the leaf had then. It has a single leaf, and so would subdivide nothing. Queue the
+    // leaf again, so that a deeper subtree is built for it.
     if (subtree.level === prefix.level) return void this.#full.push(prefix);
     tree.#subtrees.set(leaf, subtree);
     tree.#keysBelow += subtree.#keys;
@@ -166,9 +167,12 @@ export class HashTree {
   }
 
   /**
-   * Adds a 64-bit difference (`high` and `low`) to the root and to the leaf of the key whose hash begins with
-   * `hashHigh`. `gained` is 1 for a new key, -1 for a removed one, and otherwise 0. A leaf that now has too many keys
-   * is appended to `full`.
+   * Updates the Merkle tree for a change of one key, whose hash begins with `hashHigh`. `high` and `low` are the halves
+   * of the 64-bit amount by which the key's contribution to the tree's sums has changed. That amount is added to the
+   * root and to the key's leaf.
+   *
+   * `gained` is 1 for a new key, -1 for a removed one, and otherwise 0. A leaf that now has too many keys is appended
+   * to `full`.
    */
   #add(hashHigh: number, high: number, low: number, gained: number, full: Prefix[]): void {
     const path = this.level === 0 ? 0 : hashHigh >>> (32 - this.level * BITS_PER_LEVEL);

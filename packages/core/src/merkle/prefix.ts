@@ -7,7 +7,10 @@ import { assert } from "../base/assert.js";
 
 export const BITS_PER_LEVEL = 4;
 export const FANOUT = 16;
-/** The deepest level: a leaf is identified by 32 bits of the hash. */
+/**
+ * The deepest level that a Merkle tree can have. A leaf at that level covers the keys whose hashes share their first 32
+ * bits.
+ */
 export const LEVEL_MAX = 8;
 
 /**

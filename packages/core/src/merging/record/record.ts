@@ -38,7 +38,10 @@ export interface ChangeNode {
    * that follows the merge. It is never stored.
    */
   open?: "here" | "below";
-  /** The unresolved conflict at this very path. It is set if `open` is `here`. */
+  /**
+   * The unresolved conflict at this node's own path, as opposed to one further down. Only a merge sets it, for the
+   * write that follows the merge, and it then also sets the field `open` to `here`.
+   */
   question?: CarriedConflict;
 }
 
@@ -53,7 +56,10 @@ export interface CarriedConflict extends OpenPath {
 export interface MarkedCandidate extends Candidate {
   /** The writes that have set this value, and those that have edited it while the conflict was open. */
   readonly marks: Marks;
-  /** The writes that have set this value. Unlike `marks`, it leaves out edits made while the conflict was open. */
+  /**
+   * The writes that have set this conflicting value. Unlike `marks`, it leaves out writes that have only edited the
+   * value while its conflict was open.
+   */
   readonly origin: Marks;
   /**
    * The instance ID of the node that coordinated the last write in `origin`, if known. It shows at which site the value
@@ -62,12 +68,15 @@ export interface MarkedCandidate extends Candidate {
   readonly setter: number | undefined;
   readonly provenance: Provenance | undefined;
   /**
-   * Conflicting values that came out of the same item-by-item merge of lists or texts have the same object here. That
-   * tells a write that their provenances identify the items in the same way, so that it need not match the items by
-   * content. The object is only compared by reference.
+   * An opaque marker, which is only compared by reference. Conflicting values that came out of the same item-by-item
+   * merge of lists or texts share one marker. A line or an element that they have in common then has the same identity
+   * in each, so a write need not match their items by content.
    */
   readonly group: object | undefined;
-  /** The change record of the edits that were made inside this value while its conflict was open. */
+  /**
+   * The change record of the edits that were made inside this conflicting value, an object or a list, while its
+   * conflict was open.
+   */
   readonly parts: ChangeNode | undefined;
   /** Set if the write that is being recorded edits the candidate. `from` is its value before the edit. */
   readonly edited?: { readonly from: Json | undefined };
@@ -93,8 +102,9 @@ export interface PathEntry {
    * their own. For an element of a set, it has the removals of the element itself, including those that lost against a
    * concurrent addition.
    *
-   * Invariant: together with the `removals` of the entries above, these dots cover each removal that has no entry,
-   * except as `isShallow` says.
+   * Invariant: together with the `removals` of the entries above, these dots cover each removal that has no entry. If
+   * the entry has the flag `isShallow`, they cover only removals of its direct children, and `marks` covers the deeper
+   * ones.
    */
   readonly removals: Marks;
   /**
@@ -130,7 +140,7 @@ export interface PathEntry {
   readonly earlier: readonly Earlier[];
   /**
    * For a counter: how much each actor has added to it. An object or a list has a tally if a put has overwritten the
-   * counters inside it. That tally has no totals, and only names the put.
+   * counters inside it. Such a tally counts no increments, and only has that put's dot, in its field `assigned`.
    */
   readonly tally: Tally | undefined;
   /**
@@ -153,8 +163,11 @@ export interface Earlier {
   readonly since: Marks;
   readonly kept: Kept;
   /**
-   * If the path is an element that was removed from a list: its former index. In the entry of a carried conflicting
-   * value, the field instead encodes the conflict's kind, or which write set the value (`carriedEntry` in carried.ts).
+   * If the path is an element that was removed from a list: its former index.
+   *
+   * The entry of a carried conflicting value has two earlier values, and uses this field differently (`carriedEntry` in
+   * carried.ts). In the first, 0 means that it is not known which version changed the path (the conflict's kind is
+   * `unknown`). In the second, it is the index in `since` of the last write that set the conflicting value.
    */
   readonly at: number | undefined;
 }
@@ -212,9 +225,11 @@ export interface Tally {
    */
   readonly totals: readonly Total[];
   /**
-   * The puts that have overwritten the counter without reading it (assignments.ts).
+   * The last put that has overwritten the counter without reading it, or several if they were concurrent
+   * (assignments.ts).
    *
-   * Invariant: if that is the write that is being recorded, the tally has no totals and no `own` (asserted).
+   * Invariant: if the write that is creating this change record is itself such a put, the tally has no increments,
+   * neither in `totals` nor in `own` (asserted).
    */
   readonly assigned?: Assignment | undefined;
   /**
@@ -225,15 +240,18 @@ export interface Tally {
    */
   readonly own?: Decimal;
   /**
-   * The idempotency key of the write that is being recorded, by which a retry of its increment (`own`) is recognized
-   * (receipts.ts).
+   * Set while a write that increments the counter is creating its change record: that write's idempotency key. A merge
+   * recognizes by it that a retry has applied the same increment again (receipts.ts).
    *
-   * Invariant: it is only set together with `own` (asserted).
+   * Invariant: it is only set together with `own`, the amount of the increment (asserted).
    */
   readonly receipt?: Uint8Array | undefined;
 }
 
-/** The puts that have set a counter without reading it, and the newest of their stamps. */
+/**
+ * The last put that has overwritten a counter without reading it. If several concurrent puts have set the counter to
+ * the same number, `marks` has the dot of each, and `stamp` is the newest of their timestamps.
+ */
 export interface Assignment {
   readonly marks: Marks;
   readonly stamp: number;
@@ -268,8 +286,8 @@ export function boundOf(marks: Marks, removals: Marks, stamp: number): PathEntry
 }
 
 /**
- * The change record of a value that the write `marks` has created. `since` has the earlier writes, such as a delete,
- * after which there was no value.
+ * The change record of a newly created value. `marks` has the dot of the write that creates it. If the key had no value
+ * because of earlier writes, such as a delete, `since` has their dots.
  */
 export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS): ChangeNode {
   const earlier = [{ since, kept: ABSENT, at: undefined }];

@@ -6,8 +6,9 @@ import { earlierBytes } from "./details.js";
 import type { ChangeNode, PathEntry } from "./record.js";
 
 /**
- * Two weeks, in the unit of hybrid timestamps. When a record is too large, entries older than this are dropped first,
- * before it gets more space or the compact format.
+ * Two weeks, in the unit of hybrid timestamps. When a change record is too large, its entries that are older than this
+ * are dropped first. Only if that is not enough is the record's size limit raised, or the record stored in the compact
+ * format, an encoding that stores equal entries only once.
  */
 export const RECENT = 14 * 86_400_000 * 1024;
 /**
@@ -16,9 +17,12 @@ export const RECENT = 14 * 86_400_000 * 1024;
  */
 export const DETAILS_BYTES_MIN = 192;
 /**
- * A change record may exceed its usual size limit to keep the entries of recent writes, but only up to this many for
- * each write. A write with more entries can use the compact format, which writes equal entries once, and would save
- * little on so few.
+ * A change record may exceed its usual size limit to keep the entries of recent writes. This is how many entries of
+ * each write get such extra space.
+ *
+ * A write that changes many paths needs no more than that. It leaves many equal entries, and the record's other
+ * encoding, the compact format, stores equal entries only once. That encoding saves little if each write has only a few
+ * entries, so those are the ones that need the space.
  */
 const SMALL_WRITE_ENTRIES = 4;
 const BIRTH_BYTES = 7;
@@ -30,8 +34,9 @@ export function recordBytesMax(valueBytes: number): number {
 }
 
 /**
- * How many bytes a record's annex (the writers' names and the provenances) may take: the highest limit for a record,
- * minus what the rest of the record takes.
+ * How many bytes a change record's annex (the writers' names and the provenances) may take. A record has a usual size
+ * limit, which depends on the value's size, and an extra allowance for the entries that merges always need, such as
+ * those of counters. The annex gets what the rest of the record leaves of both.
  */
 export function annexBytesMax(valueBytes: number, recordBytes: number): number {
   return recordBytesMax(valueBytes) + sharedLimits.changesCountedBytesMax - recordBytes;

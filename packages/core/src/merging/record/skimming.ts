@@ -27,8 +27,8 @@ export class Skimmer extends Decoder implements StoredRecord {
    */
   #unusual = 0;
   /**
-   * A record spells out each actor once, and then refers to it by number. This maps the byte offset of each such
-   * definition to the actor's number.
+   * An encoded change record spells out an actor in full only the first time, which gives the actor a number. After
+   * that it uses the number. This maps the byte offset of each spelled-out actor to its number.
    */
   readonly #introduced = new Map<number, number>();
 

@@ -1,8 +1,10 @@
 /**
- * The children of a node in a stored record, each of which is decoded only when a write asks for it (decision 97). The encoder copies
- * the bytes of the others, so a write that changes one card of a board does not pay for the entries of all cards.
+ * Decodes a stored change record lazily (decision 97). The record is a tree, and each child of a tree node is decoded
+ * only when a write asks for it. The encoder copies the bytes of the other children. So a write that changes one
+ * element of a long list does not pay for the entries of all elements.
  *
- * This is a whole `Map`: code that iterates over it decodes all children, which is slower but never wrong.
+ * `StoredChildren` supports all methods of a `Map`. Code that iterates over it decodes all children, which is slower
+ * but never wrong.
  */
 import type { Actor } from "../../versions/actor.js";
 import type { ChangeNode, PathEntry } from "./record.js";
@@ -15,25 +17,29 @@ export interface StoredChild {
   readonly from: number;
   readonly end: number;
   /**
-   * With `spotsEnd`, the range in {@link StoredRecord.spots} that lists this child's fields which may need to be
-   * encoded again when the child is copied.
+   * With `spotsEnd`, the range of {@link StoredRecord.spots} that belongs to this undecoded node of a change record. It
+   * lists the node's fields whose encoding depends on the rest of the record, such as relative timestamps. When a write
+   * copies the node's bytes into its new record, it may have to encode those fields again.
    */
   readonly spotsFrom: number;
   readonly spotsEnd: number;
   /**
    * Whether a write may copy this child node's bytes into its new change record without decoding them.
    *
-   * Invariant: neither such a child nor any node below it has something that a write must look at. That is a counter's
-   * tally, a conflict, the entry for a list's order, a list of marks that is too long, or a dot that the version's
-   * pruned clock no longer covers.
+   * Invariant: neither such a child nor any node below it has any of the following, which a write may have to update
+   * even if it does not change that path:
+   * - a counter's tally, a conflict, or the entry for a list's order;
+   * - more marks than an entry may keep;
+   * - a dot that the version's vector clock no longer covers, because old actors were dropped from the clock.
    */
   readonly isPlain: boolean;
   readonly below: readonly StoredChild[] | undefined;
 }
 
 /**
- * The position of a field whose encoding depends on the rest of its record, such as an actor's number or a relative
- * timestamp. When the surrounding bytes are copied into a new record, this field may have to be encoded again.
+ * The byte range of a field in an encoded change record, if the field's encoding depends on the rest of that record.
+ * For example, a timestamp is stored as a difference, and an actor as its number among the actors that the record has
+ * named so far. When a write copies the surrounding bytes into a new record, it may have to encode this field again.
  */
 export interface Spot {
   readonly from: number;
@@ -45,8 +51,8 @@ export interface Spot {
    */
   readonly kind: "own" | "actor" | "new actor" | "stamp" | "own stamp";
   /**
-   * The decoded value of this field of the change record. Depending on `kind`, it is the number by which the record
-   * refers to an actor, or a timestamp.
+   * The timestamp or the actor that the bytes from `from` to `end` of an encoded change record stand for. `kind` says
+   * which. An actor is given as the number by which that record refers to it.
    */
   readonly value: number;
 }
@@ -65,8 +71,8 @@ export class StoredChildren extends Map<string, ChangeNode> {
   /** The children that are not decoded yet. Decoded children are stored in the inherited `Map`. */
   readonly #closed = new Map<string, StoredChild>();
   /**
-   * The keys of all children, decoded or not, in their order. Undefined once all children are decoded and in the
-   * inherited `Map`.
+   * The names (tokens) of all children of this node of a change record, decoded or not, in their order. Undefined once
+   * all children are decoded and in the inherited `Map`.
    */
   #tokens: string[] | undefined = [];
 
@@ -165,9 +171,10 @@ export function eachDecodedChild(
 }
 
 /**
- * Like `eachEntry`, but it does not decode the nodes that are still undecoded. Those go to `closed`, or are skipped.
- * Skipping is safe for a caller that only looks for tallies, conflicts and the like, which an undecoded
- * ({@link StoredChild.isPlain plain}) node never has.
+ * Calls `visit` for the entries of a change record that are decoded already, and decodes no others. Each subtree that
+ * is still undecoded is passed to the callback `closed`, or skipped if there is none. Skipping is safe for a caller
+ * that only looks for tallies, conflicts and the like, because a subtree with one of those is always decoded (see
+ * {@link StoredChild.isPlain}).
  */
 export function eachDecodedEntry(
   root: ChangeNode,

@@ -1,10 +1,14 @@
 /**
- * Describes an old value's JSON as a diff against the value that replaced it, its *successor*: ranges that are copied
- * from the successor's JSON, and the old value's own text between them (deltas.ts).
+ * Describes an old value's JSON as a diff against the value that replaced it, its *successor* (deltas.ts). The diff
+ * consists of ranges to copy from the successor's JSON, and between them the text that only the old value has, its
+ * *own* text. The example uses short ranges for illustration; real ones have about 32 characters or more.
  *
- *     old         ["tea","milk","rice"]
- *     successor   ["tea","rice","salt"]
- *     difference  copy ["tea","   own milk","   copy rice"   own ]      if copies could be that short
+ * ```
+ * old         ["tea","milk","rice"]
+ * successor   ["tea","rice","salt"]
+ * ```
+ *
+ * To rebuild the old JSON, copy `["tea","`, add the own text `milk","`, copy `rice"`, and add the own text `]`.
  */
 import { printJson, type Json } from "../values/json.js";
 
@@ -21,8 +25,8 @@ export interface Range {
 export interface Difference {
   readonly ranges: readonly Range[];
   /**
-   * The characters that are not copied from the new text, concatenated: those before each range, and those after the
-   * last.
+   * A diff rebuilds an old text by copying `ranges` from the text that replaced it. This string has all other
+   * characters of the old text, concatenated: those before each copied range, and those after the last.
    */
   readonly own: string;
 }
@@ -33,18 +37,20 @@ export interface Difference {
  */
 const PROBE_CHARS = 32;
 /**
- * A match is extended in blocks of this many characters, because comparing strings is many times faster than comparing
- * their characters one by one.
+ * Once the diff has found a piece of the old text in the new text, it checks how far the two texts continue to agree.
+ * It compares blocks of this many characters, which is many times faster than comparing characters one by one.
  */
 const BLOCK_CHARS = 512;
 /**
- * Limits the time for a diff: its searches may scan the new text this many times in total. Old text that is not found
- * by then counts as removed.
+ * Limits the time for the diff between an old value's JSON and the JSON that replaced it. The diff searches the new
+ * JSON for pieces of the old, and all these searches together may scan it this many times. Pieces that are not found by
+ * then count as removed, and are stored in full.
  */
 const SEARCHES_MAX = 128;
 /**
- * Limits how much text the ranges of a diff may copy, as a multiple of the new text's length. The limit for reading
- * keeps a faulty record from filling the memory.
+ * A diff rebuilds an old text by copying parts of the new text, possibly the same part several times. These are two
+ * limits on the total copied, as multiples of the new text's length. `written` applies when a diff is computed. `read`
+ * applies when a stored diff is used, and keeps a faulty change record from filling the memory.
  */
 const COPIES_MAX = { written: 4, read: 64 };
 
@@ -53,8 +59,8 @@ export class Successor {
   #searched = 0;
   #copied = 0;
   /**
-   * The offset in the new text at which the last copied range ended. The next search starts there, because the next
-   * match usually follows closely.
+   * The diff searches the new JSON for pieces of the old JSON. This is the offset in the new JSON at which the last
+   * common stretch ended. The next search starts there, because the next piece usually follows closely.
    */
   #cursor = 0;
 
@@ -70,8 +76,9 @@ export class Successor {
     const last = text.length - PROBE_CHARS;
     let own = "";
     let done = 0;
-    // The first piece to search for starts at offset 1, and not 0. `text` may be one line of a longer string, printed
-    // as JSON. It then begins with a quote, which the JSON of the whole string does not have before that line.
+    // To find what the old JSON (`text`) has in common with the new `json`, take short pieces of `text` and search for
+    // them in `json`. The first piece starts at offset 1, and not 0, because `text` may be one line of a longer string,
+    // printed as JSON. It then begins with a quote, which `json` does not have before that line.
     for (let at = 1, step = PROBE_CHARS; at <= last;) {
       const found = this.#find(text.slice(at, at + PROBE_CHARS));
       if (found < 0) {
@@ -89,8 +96,8 @@ export class Successor {
       )
         end = Math.min(text.length, end + BLOCK_CHARS);
       while (end < text.length && text.charCodeAt(end) === json.charCodeAt(end + shift)) end++;
-      // The text between the ranges is stored as UTF-8, which cannot hold half of a surrogate pair. So a range must not
-      // split one.
+      // The diff copies the characters from `start` to `end` out of the new JSON, and stores the old characters around
+      // them as UTF-8. UTF-8 cannot hold half of a surrogate pair, so neither boundary may split a pair.
       if (isSecondHalf(text, start)) start++;
       if (isSecondHalf(text, end)) end--;
       if ((this.#copied += end - start) > COPIES_MAX.written * json.length) break;
@@ -125,7 +132,11 @@ export class Successor {
   }
 }
 
-/** Rebuilds an old text from its diff. `copied` is the text of all ranges, as {@link Successor.copied} returns it. */
+/**
+ * Rebuilds an old text from its diff against the text that replaced it. The old text alternates between characters that
+ * the diff stores itself (`own`) and `ranges` of the new text. `copied` has the characters of all those ranges,
+ * concatenated, as {@link Successor.copied} returns them.
+ */
 export function textFrom({ ranges, own }: Difference, copied: string): string {
   let text = "";
   let inOwn = 0;

@@ -66,10 +66,12 @@ export function bounded(tally: Tally): Tally {
 }
 
 /**
- * Prepares two versions of a counter for a merge. Both may have a running total for the very same writes of an actor,
- * and yet differ: one may have subtracted an increment that a retry had applied twice, or have dropped old receipts.
- * Either leaves fewer receipts, so the total with fewer is the newer one. Returns `counter` with any such newer totals
- * from `other`, and with its value adjusted to match.
+ * Prepares two versions of a counter for a merge. Returns `counter` with any running totals of which `other` has a
+ * newer form, and with its value adjusted to match.
+ *
+ * Both versions may have a total for the very same writes of an actor, and yet differ. One may have subtracted an
+ * increment that a retry had applied twice, which also removes that increment's receipt from the total. Or it may have
+ * dropped old receipts. In both cases, the total with fewer receipts is the newer one.
  */
 export function aligned(counter: Counter, other: Counter): Counter {
   const theirs = byActor(other.tally);
@@ -84,7 +86,11 @@ export function aligned(counter: Counter, other: Counter): Counter {
   return { value, tally: { ...counter.tally, totals }, clock: counter.clock };
 }
 
-/** Subtracts the duplicates of any increment that was retried, and so has a receipt in several totals. */
+/**
+ * Corrects a counter for increments that were applied more than once, because they were retried through another node.
+ * The tally has a running total for each actor, with the receipts of its increments. A receipt that appears in several
+ * totals shows a duplicate, whose amount is subtracted from the counter's value.
+ */
 export function countedOnce({ value, tally, clock }: Counter): Counter {
   const { totals, excess } = withoutRepeats(tally.totals);
   return { value: excess === 0 ? value : addDecimals(value, excess, -1), tally: { ...tally, totals }, clock };
@@ -113,9 +119,10 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
 }
 
 /**
- * Whether the counter in the first argument already includes the write `dot`, which the counter `from` has, although
- * its vector clock was pruned and no longer shows that. This is assumed if the clock has a write from a much later
- * restart of the same node (old-starts.ts).
+ * Whether the first counter already includes the increment `dot` of the counter `from`, although the first counter's
+ * vector clock does not cover that dot. Pruning drops a node's writes from long-past restarts out of a clock, and keeps
+ * those from its recent restarts. So if the clock has a write from a much later restart of the same node, the dot is
+ * assumed to have been pruned, and not missed (old-starts.ts).
  */
 function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   const first = clock.lifetimes.find(({ instance }) => instance === dot.actor.instance);
@@ -153,11 +160,12 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
 }
 
 /**
- * Merges two versions of a counter, if a put has overwritten one of them and the other has not seen that put. Returns
- * undefined for a conflict.
+ * Merges two versions of a counter, if a put has overwritten it in at least one version, and the other version has not
+ * seen that put. Returns undefined for a conflict.
  *
- * If both were set to the same number, the puts count as one, and the increments of both sides are added to it. But a
- * put that is later than the other side's increments may have been meant to undo them, so that is a conflict.
+ * If both versions were set to the same number, that counts as one put, and the increments of both are added to the
+ * number. There is an exception if one version has only the put, and its timestamp is later than increments in the
+ * other version. The put may have been meant to undo those increments, so that is a conflict.
  */
 export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
   for (const [{ tally, value }, other] of [
@@ -173,8 +181,9 @@ export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
 }
 
 /**
- * Whether a write has overwritten `counter` after it had seen increments that `other` still counts. That shows in a
- * running total of `other`, of which `counter` has seen some writes without having that total in its own tally.
+ * Whether a write has overwritten `counter` after it had seen increments that `other` still counts. Overwriting a
+ * counter empties its running totals, but its vector clock still covers the old increments. So the sign is a total in
+ * `other` that `counter` lacks, although `counter` has seen at least the first increment in that total.
  */
 export function hasDiscarded(counter: Counter, other: Counter): boolean {
   const known = byActor(counter.tally);

@@ -1,14 +1,19 @@
 /**
  * A path as change records see it: its merge rules, its token, and whether its earlier values may stay readable
- * (decision 62). A token is the name of a child in a record. It outlives the child's removal, so anything that could be
- * a secret is replaced by its digest.
+ * (decision 62).
  *
- *     path              last token
- *     /status           status
- *     /lines/sku=pen    "pen"
- *     /lines/sku=A-17   # and a digest, because the id is neither a short word nor a small number
- *     /password         password, but its earlier values are always sealed
- *     /password/old     # and a digest, because it is below a name that suggests a secret
+ * A *token* is the name of a child node in a change record: the name of an object's member, or the ID of a list
+ * element. The record keeps the token even after that member or element is removed from the value. So a name or ID that
+ * could be a secret is replaced by its digest, written as `#<digest>`.
+ *
+ * ```
+ * path              last token
+ * /status           status
+ * /lines/sku=pen    "pen"
+ * /lines/sku=A-17   #<digest>, because the id is neither a short word nor a small number
+ * /password         password, but its earlier values are always sealed
+ * /password/old     #<digest>, because it is below a name that suggests a secret
+ * ```
  */
 import { encodeBase64url } from "../../base/base64url.js";
 import { formatDot } from "../../versions/actor.js";
@@ -23,8 +28,9 @@ import { digestOf } from "./sealing.js";
 /** The reserved child name (token) under which a change record keeps the entry for the order of a list with ids. */
 export const ORDER = "#";
 
-// These patterns decide which names and IDs a record stores readably, and which only as digests. A record's children
-// are looked up in that form, so changing a pattern needs a new version of the record's format.
+// A change record keeps the names of object members and the IDs of list elements even after their removal, so it stores
+// those that could be secrets only as digests. These patterns decide which ones stay readable. A record's children are
+// looked up in their stored form, so changing a pattern needs a new version of the record's format.
 const SECRET_NAME =
   /pass|pwd|secret|token|key|auth(?!or)|credential|session|cookie|salt|hash|seed|pin(?!g)|otp|code|cv[cv]|card|ssn|iban|private|answer|phrase/i;
 const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
@@ -40,8 +46,8 @@ let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string,
 
 export class Trail {
   #token: string | undefined;
-  // These three values are cached, because each of the many paths below this one would otherwise walk up to the root to
-  // compute them.
+  // These fields cache this path's JSON Pointer, its tokens from the root (for `salt`), and whether it lies at or below
+  // a name that suggests a secret. Without them, each of the many paths below this one would walk up to the root.
   #pointer: string | undefined;
   #tokens: string | undefined;
   #secrecy: boolean | undefined;
@@ -132,8 +138,8 @@ function hiddenToken(key: string, hashing: Hashing): string {
 }
 
 /**
- * The member name for a token (a child's name in a change record). Undefined if the record stores only a digest of the
- * name.
+ * A change record stores each field of a JSON object under a `token`, which is the field's name or a digest of it.
+ * Returns the field's name, or undefined if the token is a digest.
  */
 export function nameOfToken(token: string): string | undefined {
   return token.startsWith("#") ? undefined : token;

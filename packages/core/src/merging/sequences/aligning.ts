@@ -1,10 +1,15 @@
 /**
- * Matches up the elements of lists whose versions began to track identities at different writes. That happens if a
- * list's ids stopped being unique at different writes, or are still unique in some versions. The identities of such
- * versions cannot be compared directly, but the elements can be matched if each one tells which write inserted it:
+ * Matches up the elements of concurrent versions of a list, if the versions identify the same elements differently.
  *
- *     Ada   pen (write 3)   ink (write 5)
- *     Bob   pen (write 3)   pen (write 6)
+ * A list is merged by its elements' ids while those are unique. The write that first repeats an id starts a provenance
+ * for the list, in which the existing elements are identified by their index at that moment. If different writes have
+ * done so in different versions, or some versions still have unique ids, these identities cannot be compared. But the
+ * elements can be matched if each one tells which write inserted it:
+ *
+ * ```
+ * Ada's version   pen (inserted by write 3)   ink (write 5)
+ * Bob's version   pen (inserted by write 3)   pen (write 6)
+ * ```
  *
  * The two pens of write 3 are one element. Each of the other items is unknown to the other version, and so is an
  * insertion.
@@ -44,8 +49,11 @@ const EVIDENCE: readonly ((a: Member, b: Member) => boolean)[] = [
 ];
 
 /**
- * Whether every item of the sequence records which write inserted it. Such a sequence can be matched with others that
- * began to track identities at a different write.
+ * Whether every item of the sequence records which write inserted it.
+ *
+ * The items that a list already had when it first got a provenance are identified by their index at that moment. If two
+ * versions got their provenances in different writes, equal indexes need not mean the same item. Their items can then
+ * only be matched by the writes that inserted them.
  */
 export function isDated({ revision, items }: Sequence): boolean {
   return (
@@ -54,10 +62,13 @@ export function isDated({ revision, items }: Sequence): boolean {
 }
 
 /**
- * Makes lists comparable whose provenances began at different writes, and so identify the same elements differently. It
- * matches up the elements, and gives each the same new identity in all versions, so that the lists can be merged item
- * by item. The new provenance counts as beginning with the write that follows the merge. Each version must record which
- * write inserted each element (see {@link isDated}).
+ * Makes versions of a list comparable that identify the same elements differently. The elements that a list already had
+ * when it first got a provenance are identified by their index at that moment, and that moment may differ between
+ * versions.
+ *
+ * This matches up the elements, and gives each the same new identity in all versions, so that the lists can be merged
+ * item by item. The result looks as if the write that follows the merge had given the list its first provenance. Each
+ * version must record which write inserted each element (see {@link isDated}).
  */
 export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
   const shapes = possibleShapes([[]], rule);

@@ -1,17 +1,15 @@
 /**
- * Handles a write to a list or a text that has an open conflict. Only the items that are in conflict (a *dispute*, in
- * brackets below) are stored again for each conflicting value. The write's other changes reach all conflicting values
- * through the merge, like those of any other write (I906).
+ * Handles a write to a list or a text that has an open conflict. Only the items that are in conflict (a *dispute*) are
+ * stored again for each conflicting value. The write's other changes reach all conflicting values through the merge,
+ * like those of any other write (I906).
  *
  * The writer was shown one conflicting value, and not its rivals. So a dispute ends only if the written value loses
- * nothing of the rivals:
+ * nothing of the rivals. For example, Ada and Bob have changed the same line of a text differently, and a third writer
+ * is shown Bob's line:
  *
- *     shown     [Bob's line]           end
- *     rival     [Ada's line]           end
- *
- *     written   Bob's line, and more   end      stays: the writer has not seen Ada's line
- *     written                          end      stays, between Ada's line and none
- *     written   Ada's and Bob's line   end      ends
+ * - If that writer edits Bob's line, the conflict stays open, between Ada's line and the edited one.
+ * - If it removes Bob's line, the conflict stays open, between Ada's line and no line.
+ * - If it writes both Ada's and Bob's line, the conflict ends.
  */
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
@@ -26,7 +24,9 @@ import { contentsOf, haveSameKeys, idOf, itemOf, keysOfItems, provenanceOf, undi
 import type { Content, Item, SequenceKind } from "./sequence.js";
 
 export interface AfterDispute {
-  /** The identities of the items in the written value. */
+  /**
+   * The identities of the items in the list or text that the writer has submitted, after editing one conflicting value.
+   */
   readonly provenance: Provenance;
   /**
    * The other conflicting values that remain after the write. They do not contain the write's changes, which a merge
@@ -123,9 +123,9 @@ class DisputedEdit {
   }
 
   /**
-   * Whether the write has taken in the changes of another conflicting value (`rival`), so that this value can be
-   * dropped. It must have done so in every dispute in which the rival has content that the writer was not shown. In the
-   * remaining disputes, the rival has nothing to lose, and the written items win.
+   * Whether the written list or text contains the changes of another conflicting value (`rival`), so that the rival can
+   * be dropped. The condition is that it contains them in every dispute in which the rival has content that the writer
+   * was not shown. In the remaining disputes, the rival has nothing to lose, and the written items win.
    */
   takesOver(rival: Disputing): boolean {
     const places = [...rival.disputes.keys()].filter((place) => this.#wanted(rival, place).length > 0);
@@ -171,10 +171,12 @@ class DisputedEdit {
   }
 
   /**
-   * Marks an item that stays in conflict as stored again by this write. Its field `disputed` names the writes that set
-   * its content. If this write has edited the item, that field names this write in all conflicting values, and not only
-   * in the edited one. Otherwise a merge would let the edited content replace the others, because its writer's clock
-   * covers them.
+   * Marks an item that stays in conflict as stored again by this write.
+   *
+   * The item's field `disputed` names the writes that set its content. If this write has edited the item in one
+   * conflicting value, the field is set to this write's dot in all conflicting values. Suppose that the unedited values
+   * still named their older writes. This write's clock covers those, so a merge would conclude that the edit has
+   * replaced their contents, and the conflict would vanish.
    */
   #carried(item: Item): Item {
     return { ...item, changed: OWN, disputed: this.#replaced.has(idOf(item)) ? OWN : item.disputed };
@@ -212,10 +214,11 @@ class DisputedEdit {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
       const rivalText = textOf(missing);
       const written = textOf([...new Set([...left, ...this.#written])]);
-      // `hasAll` says that the written lines contain every word that the rival has added, and none that it has removed.
-      // It does not matter whether this write has put them there, or whether they were in the shown lines already. It
-      // requires the rival to have at least as many lines, because comparing words cannot show whether the written text
-      // includes the removal of a whole line.
+      // One proof that the write contains the rival's changes is `hasAll`: the written lines have every word that the
+      // rival has added, and none that it has removed. It does not matter whether this write has put the words there,
+      // or whether they were in the shown lines already. Comparing words cannot show whether the write includes the
+      // removal of a whole line. So this proof counts only if the rival has at least as many lines in this dispute as
+      // the write has left there.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
         (rival.disputes.get(place)?.length ?? 0) >= left.length &&
@@ -235,8 +238,9 @@ class DisputedEdit {
    * content in another conflicting value. The item must have those changes `after` the write, and must have lacked them
    * `before`.
    *
-   * Testing only `after` is not enough. `ancestor` is a guess, and a wrong one hides some of the rival's changes. If
-   * the write itself has added changes of the rival, that shows that its writer has looked at the rival.
+   * Testing only `after` is not enough, because `ancestor` is a guess. A wrong guess may already contain words that the
+   * rival has added. Those would not be checked, so an item that lacks them could pass. If the write itself has added
+   * changes of the rival, that shows that its writer has looked at the rival.
    */
   #bringsOver(ancestor: Json | undefined, rival: Json, [before, after]: readonly [Json, Json]): boolean {
     return [ancestor, undefined].some((since) => this.#has(since, rival, after) && !this.#has(since, rival, before));
@@ -248,9 +252,10 @@ class DisputedEdit {
   }
 
   /**
-   * Guesses what an `item` of another conflicting value contained before the conflict. The guess is the most similar
-   * item of the list or text from before the conflict, among those that are not still there unchanged. If that older
-   * value is not known, it is the most similar of the disputed items that the writer was `shown`.
+   * Guesses what an `item` of a rival, a conflicting value that the writer did not see, contained before the conflict.
+   * The guess is the most similar item of the list or text from before the conflict. Old items that the conflicting
+   * values all still have are ruled out, because `item` cannot have replaced them. If the old list or text is not
+   * known, the guess is the most similar of the disputed items that the writer was `shown`.
    */
   #ancestorOf(item: Item, shown: readonly Item[]): Content | undefined {
     const { ancestor } = this.write;

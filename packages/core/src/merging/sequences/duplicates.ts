@@ -45,9 +45,10 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
 }
 
 /**
- * Returns a function that takes two slots of the merged list, which hold items inserted by attempts of one write, and
- * finds the items of other writes between them. A slot is one position in the merged list. The function skips
- * consecutive items of that one write in a single step, so that a long insertion takes linear time.
+ * A write and its retry may each have inserted the same item, at two positions (slots) of the merged list. Which copy
+ * is kept depends on the items that other writes have inserted between the two (see {@link placeOfBoth}). This returns
+ * a function that finds those items, given the two slots. The function skips consecutive items of the retried write in
+ * a single step, so that a long insertion takes linear time.
  */
 function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => Slot[] {
   const places = new Map(slots.map((slot, at) => [slot, at]));
@@ -68,16 +69,17 @@ function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => 
 
 /**
  * A write and its retry have inserted the same item twice, at the positions `earlier` and `later` of the merged list.
- * This chooses which of the two to keep. `between` has the items of other writes between them.
+ * This chooses which copy to keep. `between` has the items of other writes that lie between the copies.
  *
- * If some version has one of those items and the item at `earlier`, its users have seen the two in that order, and
- * keeping `later` would swap them. The same holds the other way round. If that does not decide, the lower identity
- * wins.
+ * For example, the merged list is `x a x`, and some version has `x a`. Its users have seen `x` before `a`, so the
+ * earlier copy is kept. If some version has `a x` instead, the later copy is kept. If both or neither is the case, the
+ * copy with the lower identity wins.
  */
 function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versions: Versions): Slot {
-  // A position is bound if some version has both its item and an item from `between`. The merge has already given each
-  // moved element its new position in all versions. So a version counts only if it has seen the write that put the item
-  // from `between` there.
+  // `isBound` tests whether users have already seen one copy of the duplicated item in a list together with an item
+  // that lies `between` the two copies. Dropping that copy would reverse the order in which they saw those items. The
+  // merge has already given each moved element its new position in all versions, so a version counts only if it has
+  // seen the write that put the item in between there.
   const isBound = (slot: Slot): boolean =>
     between.some(({ items }) =>
       versions.some(({ clock }, at) => slot.items[at] && items[at] && coversAll(clock, items[at].born)),
@@ -87,10 +89,10 @@ function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versi
 }
 
 /**
- * Whether a version that an undo or an import has written has a list item which another version has removed or
- * replaced, without having seen the undo or import (I1173). The lists must then not be merged item by item, because
- * nothing tells which came first. The undo may have brought the item back on purpose, or a user may have removed it
- * since.
+ * Whether an undo or an import has written a list item that a concurrent version has removed or replaced (I1173). The
+ * lists must then not be merged item by item, because nothing tells which came first. The undo may have brought the
+ * removed item back on purpose. Or a user, whose version had the item all along, may have removed it after the undo and
+ * without seeing the undo.
  */
 export function lacksRestoredItem(versions: Versions): boolean {
   return versions.some((version) => {
@@ -101,8 +103,8 @@ export function lacksRestoredItem(versions: Versions): boolean {
 }
 
 /**
- * The tags (IDs that survive moves and retries) of the items that the version has recently removed, or whose content it
- * has replaced.
+ * The tags (IDs that survive moves and retries) of the items that the writes leading to this version have removed, or
+ * whose content they have replaced. Of the removed items, a provenance remembers only the last `GONE_MAX`.
  */
 function pastOf({ gone, items }: VersionSequence): Set<number> {
   return new Set([...gone, ...items.filter(({ name, changed }) => name && changed.length).map(tagOf)]);
@@ -145,9 +147,12 @@ function areConcurrent(a: Slot, b: Slot, versions: Versions): boolean {
 }
 
 /**
- * Turns the duplicate items of `a` and `b` into one item at the position `into`, and empties the other slot. The lower
- * of the two identities is kept. Every merge makes that same choice, so two merges cannot each remove the duplicate
- * that the other has kept.
+ * Joins two items that are really one insertion, such as those of a write and its retry. `a` and `b` are their
+ * positions (slots) in the merged list. The joined item goes to `into`, which is one of the two, and the other slot is
+ * emptied.
+ *
+ * The lower of the two identities is kept. Every merge makes that same choice, so two merges cannot each remove the
+ * duplicate that the other has kept.
  */
 function join(a: Slot, b: Slot, into: Slot): Slot {
   const [kept, dropped] = a.id < b.id ? [a, b] : [b, a];

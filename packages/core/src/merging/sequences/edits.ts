@@ -24,7 +24,10 @@ import { afterSplice } from "./splices.js";
 import { isTupleChange, shiftOf } from "./tuples.js";
 
 export interface Edited extends Sequence {
-  /** For each new item, the index of the old item that it is or has replaced. -1 for an inserted item. */
+  /**
+   * For each item of the list or text after a write's edit: the index that it, or the item that it replaces, had before
+   * the edit. -1 for an inserted item.
+   */
   readonly places: Int32Array;
   /** How many items the write has inserted or moved. They are numbered from 0, so this is the next free `index`. */
   readonly placed: number;
@@ -62,9 +65,11 @@ export function provenanceAfter(
 }
 
 /**
- * The provenance of the list at the cursor `at`: the stored one, or a new one if the record has none. It is what
- * {@link sequenceAt} would give, but this creates no object for each element. Undefined if the list was recorded by its
- * elements' ids, or has unique ids, because the provenance must then be computed from the elements' entries.
+ * The provenance of `list`: the stored one, or a new one if the change record has none. `at` points to the list and its
+ * node in the record. The result is what {@link sequenceAt} would give, but this creates no object for each element.
+ *
+ * Returns undefined if the list has unique ids now, or if it had them at its last write, so that the record has an
+ * entry for each element. The provenance must then be computed from those entries.
  */
 function provenanceAt(trail: Trail, at: Cursor, list: readonly Json[]): Provenance | undefined {
   const count = list.length + 1;
@@ -88,8 +93,11 @@ export function sequenceAt(trail: Trail, at: Cursor): Sequence {
 
 /**
  * The provenance of a list that this write has created. The elements count as appended to an empty list, so a merge
- * joins them with those of a concurrent creation. `since` names the writes after which there was no list. `name` is the
- * base of the elements' tags, by which a merge recognizes a repeated insertion (`Origin.name`).
+ * joins them with those of a concurrent creation.
+ *
+ * `since` has the dots of any earlier writes that left the path without a list, such as a delete. Each element's tag is
+ * the number `name` plus its index. A merge recognizes by the tags that a retry has inserted the same elements again
+ * (`Origin.name`).
  */
 export function provenanceOfAppended(list: Json, since: Marks, name: number): Provenance {
   const { length } = list as readonly Json[];
@@ -164,8 +172,9 @@ function withContent(item: Item, content: Content): Item {
 }
 
 /**
- * The diff for a sliding window whose items have all moved by `shift` positions: for each new item, its old index, or
- * -1 if it is new. `length` includes the extra item that marks the end, which always matches itself.
+ * The diff for a list that has dropped `shift` items at one end and gained as many at the other, as from `[5, 6, 7]` to
+ * `[6, 7, 8]`. Returns for each new item its old index, or -1 if it was inserted. Every sequence has a sentinel item
+ * after its last element. `length` includes the sentinel, which always matches itself.
  */
 function shifted(length: number, shift: number): Int32Array {
   const end = length - 1;

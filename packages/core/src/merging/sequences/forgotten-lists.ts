@@ -1,12 +1,16 @@
 /**
- * Reconstructs the identities of the elements in a saved list, when the node no longer has the versions that the writer
- * had read (I1474). A later version shows which of its elements that read included. Wherever it is unclear what the
- * save has changed, only that one element becomes a conflict, so the other elements merge.
+ * Works out the identities of the elements in a list that a client has read, edited and written back, when the node no
+ * longer has the versions that the client read (I1474). The node still has the read's vector clock, and a later version
+ * of the list, which records who inserted and last changed each element. Together they show which of its elements the
+ * client has seen. Wherever it is unclear what the client has changed, only that one element becomes a conflict, so the
+ * other elements merge.
  *
- *     later version   a   B (changed since the read)   c   x (added since)
- *     saved           a   b                                                  y
+ * ```
+ * later version   a   B (changed since the read)   c   x (added since)
+ * written back    a   b                                                  y
+ * ```
  *
- * The save has removed `c`, and has not seen `x`. It may have changed `b`, which is a conflict with `B`. It has added
+ * The client has removed `c`, and has not seen `x`. It may have changed `b`, which is a conflict with `B`. It has added
  * `y`, unless another writer has removed that since the read.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -23,9 +27,10 @@ import { isTupleChange } from "./tuples.js";
 const UNKNOWN = "?";
 
 /**
- * Reconstructs the identities of the elements in the `saved` list, when only the clock of the writer's `read` is known,
- * and not its versions. `witnesses` has the same list in the later versions whose clocks cover that read. Returns
- * undefined if a guess could lose a change.
+ * Works out the identities of the elements in `saved`, a list that a client has read, edited and written back. The
+ * versions that it read are gone, and only their vector clock is known (`read`). `witnesses` has the same list in later
+ * versions, whose clocks cover that read. From these, the list that the client read is reconstructed, and compared with
+ * `saved`. Returns undefined if that is impossible, or so uncertain that a change could be lost.
  */
 export function provenanceOfForgotten(
   witnesses: readonly Sequence[],
@@ -33,9 +38,9 @@ export function provenanceOfForgotten(
   saved: readonly Content[],
 ): Provenance | undefined {
   const keys = new Set(keysOfItems(saved));
-  // Give up if the writer's read included an element that is in conflict, and the saved list lacks it. The writer may
-  // have been shown another conflicting value, but a merge would conclude that it has removed the element to resolve
-  // the conflict.
+  // Return no provenance if an element was already in conflict when the client read the list, and the list that it
+  // writes back (`saved`) lacks that element. The client was shown only one conflicting value, so it may never have
+  // seen the element. With a provenance, a merge would conclude that the client has removed it on purpose.
   const dropsRival = ({ disputed, key }: Item): boolean =>
     disputed.length > 0 && coversAll(read, disputed) && !keys.has(key);
   if (witnesses.some(({ items }) => items.some(dropsRival))) return undefined;
@@ -45,10 +50,12 @@ export function provenanceOfForgotten(
   if (base === undefined || isTupleChange(base.items, saved)) return undefined;
   const edited = afterEdit(base, saved, "list");
   if (witnesses.every(({ gone }) => gone.length === 0)) return provenanceOf(edited);
-  // An element of the saved list that the later versions lack has two explanations: this writer has added it, or
-  // another writer has removed it since the read. A provenance does not say when an element was removed, so nothing
-  // tells which. The element is therefore recorded as one that always existed, and that this write has changed. A merge
-  // then reports a conflict between that change and its removal.
+  // The versions that the client read are gone, so `base`, the list that it read, was reconstructed from a version
+  // written since. If the list that the client writes back has an element that `base` lacks, there are two
+  // explanations: the client has added it, or it was there and another writer has removed it since the read. A
+  // provenance does not say when an element was removed, so nothing tells which. The element is therefore recorded as
+  // one that always existed, and that this write has changed. A merge then reports a conflict between that change and
+  // its removal.
   const items = edited.items.map((item, at) => {
     const before = base.items[edited.places[at] as number]?.key;
     if (before === item.key || before === UNKNOWN) return item;

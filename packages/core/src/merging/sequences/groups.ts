@@ -1,5 +1,7 @@
 /**
- * Groups the sides of a merge whose lists or texts have comparable item identities, and merges each group item by item.
+ * Divides the sides of a merge into groups whose lists or texts can be merged item by item, and merges each group. That
+ * requires all sides of a group to give the same item the same identity, which is so if their provenances began with
+ * the same list or text.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { carriedBy, carriesAny } from "../record/carried.js";
@@ -51,9 +53,12 @@ export function sequenceGroups<S extends Sided>(
 }
 
 /**
- * Each of `groups` has sides whose provenances began with the same value, so that their lists can be merged element by
- * element. This joins several such groups into one, if their lists record which write inserted each element: the
- * elements can then be matched by those writes (aligning.ts). A side whose list still has unique ids, and so has no
+ * Joins groups of sides whose lists could not otherwise be merged with each other element by element.
+ *
+ * The elements that a list already had when it first got a provenance are identified by their index at that moment.
+ * Within each of `groups`, the sides started from the same list, so these indexes agree. Between groups they do not.
+ * But some provenances also say which write inserted each of those first elements, and their elements can be matched by
+ * those writes (aligning.ts). Such groups are joined into one. A side whose list still has unique ids, and so has no
  * provenance, can join too. The other groups are returned unchanged.
  */
 function withDatedInOne<S extends Sided>(
@@ -77,8 +82,9 @@ function withDatedInOne<S extends Sided>(
 }
 
 /**
- * Whether a client's schema has added ids to the elements of this side's list, in a write that some other side has not
- * seen. The other side's elements lack those ids, so they cannot be matched with these.
+ * Whether a client's schema has filled in an id field, as a default or by a migration, in the elements of this side's
+ * list, in a write that some other side has not seen. The other side's elements have no such ids, so the two lists
+ * cannot be matched by id.
  */
 function hasNewIds({ at }: Sided, all: readonly Sided[]): boolean {
   return isDerivation(at.node?.entry) && all.some(({ version }) => !coversAll(version.clock, at.entry.marks));
@@ -144,8 +150,8 @@ export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefin
 }
 
 /**
- * The longest list or text whose provenances {@link provenanceOfEqual} merges. That function creates an object for each
- * item, and takes their number from the change record, without having the value to check it against. A faulty record
- * could otherwise make it fill the memory.
+ * The most items for which {@link provenanceOfEqual} merges provenances. That function creates an object for each item.
+ * It reads the number of items from the change record, and does not have the list or text itself to check that number.
+ * Without a limit, a faulty record could make it fill the memory.
  */
 const ITEMS_MAX = 1 << 20;

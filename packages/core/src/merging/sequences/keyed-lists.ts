@@ -1,12 +1,15 @@
 /**
- * A list is merged by the ids of its elements only while those are unique. When a `sku` appears a second time, the list
- * is merged as a sequence, and later its ids may become unique again.
+ * A list is merged by the ids of its elements, such as a field `sku`, only while those are unique. When an id appears a
+ * second time, the list is merged as a sequence, and later its ids may become unique again.
  *
  * The change record describes the two forms differently: with an entry for each element, or with a provenance. Both say
- * which writes inserted and last changed each element, so this file converts between them:
+ * which write inserted each element (`firstBorn` in a provenance) and which last changed it (`changed`), so this file
+ * converts between them:
  *
- *     entries      sku=pen: created by write 3    sku=ink: created by write 5, qty changed by write 8
- *     provenance   firstBorn 3, changed 3         firstBorn 5, changed 8
+ * ```
+ * entries      sku=pen: created by write 3    sku=ink: created by write 5, qty changed by write 8
+ * provenance   firstBorn 3, changed 3         firstBorn 5, changed 8
+ * ```
  */
 import { birthOf, bornAt } from "../record/births.js";
 import { carriesAny, marksOfChanges } from "../record/carried.js";
@@ -21,8 +24,8 @@ import { contentsOf, firstSequence, insertionOf, isMoved, itemOf, marksOf, seque
 import type { Item, Sequence } from "./sequence.js";
 
 /**
- * Converts a list with ids into a sequence, whose items get their history from the record's entries for the elements.
- * Undefined unless the value is a list with ids.
+ * Converts a list with ids into a sequence. The change record's entry for each element tells which write inserted the
+ * item, and which last changed it. Undefined unless the value is a list with ids.
  */
 export function sequenceOfElements(trail: Trail, list: Cursor): Sequence | undefined {
   const shape = isJsonList(list.value) ? shapeOf(trail, list) : undefined;
@@ -45,16 +48,19 @@ function shapeOf({ rules }: Trail, { value, node }: Cursor): Shape | undefined {
 
 /**
  * The write that inserted the list element with this entry. If that is not known, the result is empty, so every version
- * counts as having seen the element. It may then cause a needless conflict, but is never duplicated.
+ * counts as having seen the element. A version that lacks the element then counts as having removed it, which may cause
+ * a needless conflict. But the element never counts as a new insertion, which could put it into the merged list twice.
  */
 function insertionIn(entry: PathEntry): Marks {
   return entry.isExact && entry.earlier[0]?.kept.kind === "absent" ? entry.marks : (birthOf(entry) ?? NO_MARKS);
 }
 
 /**
- * Prepares a value's change record for a merge that splits the value into parts by `shape`. A list may have had
- * duplicate ids when it was recorded, and so have a provenance, and have unique ids now. Its provenance is then
- * converted into one entry for each element, which a merge by ids needs.
+ * Prepares a value's change record for a merge that splits the value into parts. `shape` says how: as an object, as a
+ * set, or as a list with a certain id field.
+ *
+ * A merge by ids needs one entry for each element. A list that had duplicate ids at some time has a provenance instead,
+ * even if its ids are unique now. Such a provenance is converted into entries.
  */
 export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cursor {
   const { value, node, above, entry } = list;
@@ -72,8 +78,9 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   }
   const reordered = reorderingOf(sequence);
   if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));
-  // The converted record has no entries for elements that were removed. Any write that has changed the list may have
-  // removed some, so the list's entry names them all in its `removals`.
+  // `children` now has one entry for each present element, made from the list's provenance, but none for elements that
+  // were removed. Any write that has changed the list may have removed some. So the list's own entry names all those
+  // writes (`list.marks`) as its `removals`.
   const own = { ...boundOf(sequence.since, list.marks, entry.stamp), isShallow: true };
   return new Cursor(value, { entry: own, shape, children }, above);
 }

@@ -92,7 +92,10 @@ export function isExchange(staying: Int32Array, at: number, place: number): bool
   return (place > 0 && staying[at + 1] === place - 1) || staying[at - 1] === place + 1;
 }
 
-/** The keys that occur exactly once between the indexes `from` and `to`, in their order, each with its index. */
+/**
+ * For a diff of two lists or texts: the items that occur exactly once between the indexes `from` and `to`, in their
+ * order, each with its index. `keys` has each item's content as a string.
+ */
 export function singlesIn(keys: readonly string[], from: number, to: number): Map<string, number> {
   const places = new Map<string, number>();
   for (let at = from; at < to; at++) places.set(keys[at] as string, places.has(keys[at] as string) ? -1 : at);

@@ -20,7 +20,10 @@ import { sinceOf, slotsOf, type Slot } from "./slots.js";
 /** One result of merging lists or texts. Where items are in conflict, it has those of the version `holder`. */
 export interface Variant extends Sequence {
   readonly value: Json;
-  /** The index, in the list of merged versions, of the version whose conflicting items this result has. */
+  /**
+   * A merge of lists or texts with a conflict gives several results, one for each conflicting value. Each takes the
+   * disputed items from one of the merged versions, and this is that version's index.
+   */
   readonly holder: number;
 }
 
@@ -81,9 +84,11 @@ function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
 }
 
 /**
- * Gives the newest state of a disputed item to the versions that have an outdated state of it. Such a version may still
- * provide one of the conflicting values, because of a neighboring line, and that value must not bring the old state
- * back.
+ * Updates a disputed line or element in the versions that still have an older content for it, which another version has
+ * since replaced. They get the newest content instead.
+ *
+ * In a text, neighboring disputed lines form one conflict. So a version that is outdated on this line may still supply
+ * a conflicting value, because it has changed the next line. That value must not bring the old content back.
  */
 function catchUp(slot: Slot): void {
   const newest = slot.items[Math.max(...slot.standing)];
@@ -207,9 +212,10 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
   let holders = [...versions.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
   for (const at of holders) {
     const others = holders.filter((other) => other !== at);
-    // This version's alternative is dropped only if every conflicting item is still in one of the remaining
-    // alternatives. The check is needed because an earlier round of this loop may have dropped another version, relying
-    // on this one to have its items.
+    // A version needs no conflicting value of its own if another version has all of its changes of these items, and
+    // more. It is dropped from `holders` only if each conflicting content is then still in one of the remaining
+    // versions (`areEnough`). That check is needed because an earlier round of this loop may have dropped another
+    // version, relying on this one to have its contents.
     const areEnough = slots.every(({ items, standing }) =>
       standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
     );
@@ -231,8 +237,11 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
 
 /**
  * The dots to store in the field `disputed` of an item that is in conflict, which are normally those of the writes that
- * set the item. No write has set an item of the writer's default (`initial`) value, but an empty field would mean that
- * the item is not in conflict. Such an item gets the dots of the last changes of the whole list or text.
+ * set the item.
+ *
+ * A writer that finds no value may start from a default (`initial`). No write has set the items of that default, yet
+ * one can be in conflict, for example if one writer keeps it and another changes it. An empty field would mean that the
+ * item is not in conflict, so it gets the dots of the last changes of the whole list or text.
  */
 function disputedSince(item: Item, version: VersionSequence): Item["disputed"] {
   const since = sinceOf(item, version);

@@ -2,17 +2,21 @@
  * Records which write has last moved each element of a list with ids, so that concurrent moves of different elements
  * merge (decision 100).
  *
- *     write 1   a b c d
- *     write 2   c a b d   c: moved by write 2
- *     write 3   c b d a   c: moved by write 2   a: moved by write 3
+ * ```
+ * write 1   a b c d
+ * write 2   c a b d   c: moved by write 2
+ * write 3   c b d a   c: moved by write 2   a: moved by write 3
+ * ```
  *
  * The change record has an entry for the order of such a list, and the moves are stored there. They reuse the type
- * `Provenance`, with one `Run` for each moved element. A run names its element by id, so insertions and removals need
- * not touch it. The fields have these meanings here:
+ * `Provenance`, in which a `Run` normally describes consecutive items that one write has inserted. Here each run
+ * describes one moved element. It names the element by id, so insertions and removals need not touch it. The fields
+ * have these meanings here:
  * - `since` covers all moves that have no run, such as those that an earlier release has recorded.
- * - `name` is a hash of the element's id, and `born` is the write that last moved the element.
- * - `changed` is the last write that has certainly moved this element. After a swap of two neighbors, it is not known
- *   which of them was moved (see {@link isExchange}).
+ * - `name` is a hash of the element's id.
+ * - `born` is the last write that the diff of the ids says has moved the element.
+ * - `changed` is the same, except that it ignores swaps of two neighbors. From `a b` to `b a`, the writer may have
+ *   moved either element, so the diff only guesses (see {@link isExchange}).
  * - `disputed` is set if the order is in conflict, for the elements that the conflicting orders have in different
  *   places.
  */
@@ -30,19 +34,20 @@ export function movesFrom(since: Marks, runs: readonly Run[]): Provenance {
 }
 
 /**
- * Which write last moved each element of a list with ids, according to one version's record. `order` is the cursor at
- * the entry for the list's order.
+ * Which write last moved each element of a list with ids, according to one version's change record. `order` points to
+ * that record's entry for the order of the list.
  */
 export function movesAt(order: Cursor): Provenance {
   const { node, entry, marks } = order;
   const stored = node?.entry?.provenance;
-  // Use the stored moves, with one exception. A write may have stored this order again as a value of an open conflict,
-  // without marking any element as disputed. That conflict is then about moves which were not recorded one by one, so
-  // the stored moves are incomplete.
+  // `stored` is what the change record says about which write last moved each element. Use it, unless it is evidently
+  // incomplete. That is so if the list's order is in conflict (`carriedBy`), but `stored` marks no element as disputed.
+  // The conflict must then come from moves that `stored` does not list.
   if (stored !== undefined && (carriedBy(entry) === undefined || hasDisputedMove(stored))) return stored;
   const birth = node === undefined ? birthOf(entry) : undefined;
-  // If the list is unchanged since the write that created it, nothing in it has been moved. Otherwise any write in
-  // `marks` may have moved elements.
+  // No usable list of moves is stored, so return only an upper bound for the writes that may have moved elements. If
+  // the list is unchanged since the write that created it, nothing in it has been moved. Otherwise the bound is
+  // `marks`, the last writes that may have changed the list's order.
   const isUnmoved = birth !== undefined && sameMarks(birth, marks);
   return movesFrom(isUnmoved ? (derivedSince(entry) ?? NO_MARKS) : marks, []);
 }
@@ -82,9 +87,10 @@ export function movesAfter(order: Trail, old: Provenance, before: readonly Json[
 }
 
 /**
- * Updates which write last moved each element of a list, after this write has resolved a conflict about the list's
- * order. The resolution counts as a new move of each element whose position was in conflict. So two concurrent
- * resolutions that differ are a conflict again.
+ * For a write that resolves a conflict about the order of a list: updates which write last moved each element. Each
+ * element whose position was in conflict counts as moved by the resolving write. If two people concurrently choose
+ * different orders, a merge then sees two concurrent moves of one element to different positions, and reports a
+ * conflict again.
  */
 export function withDisputesSettled({ since, runs }: Provenance): Provenance {
   const settled = (run: Run): Run => ({ ...run, born: OWN, changed: OWN, disputed: NO_MARKS });
@@ -106,8 +112,8 @@ export function joinedMove(runs: readonly Run[]): Run {
 
 /**
  * For a list with ids that has the same order in all versions: merges what their change records say about which write
- * last moved each element. `orders` has each version's cursor at the list's order. Undefined if no version has recorded
- * a move.
+ * last moved each element. `orders` points to the entry for the list's order in each record. Undefined if no version
+ * has recorded a move.
  */
 export function movesOfEqual(orders: readonly Cursor[]): Provenance | undefined {
   const all = orders.map(movesAt);

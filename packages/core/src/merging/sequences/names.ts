@@ -13,9 +13,10 @@ import { isJsonObject } from "../values/json.js";
 import { keysOfItems, type Content } from "./sequence.js";
 
 /**
- * The keys (contents as JSON) by which to diff `next` against `old`. A changed element that is recognized by a unique
- * string field, such as a name, gets the key of its old content, so that the diff matches the two. Both lists include
- * the extra item that marks the end.
+ * Prepares the diff between a list before a write (`old`) and after it (`next`). Returns the string by which to compare
+ * each element of `next`, which is normally its content as JSON. A changed element that is recognized by a unique
+ * string field, such as a name, gets the string of its old content, so that the diff matches the two. Both lists end
+ * with a sentinel item that is no element.
  */
 export function keysByNames(old: readonly Content[], next: readonly Content[]): string[] {
   const keys = keysOfItems(next);
@@ -23,8 +24,9 @@ export function keysByNames(old: readonly Content[], next: readonly Content[]): 
   const after = new Set(keys);
   const lacking = new Set([...old.keys()].filter((place) => !after.has(old[place]?.key as string)));
   if (lacking.size === 0 || keys.every((key) => before.has(key))) return keys;
-  // If an element disappears at one end and a similar one appears at the other, the list is probably a queue. Those two
-  // are not taken for the same element.
+  // If the write removes an element at one end of the list, and adds a similar one at the other end, the list is
+  // probably a queue. The added element is then a new one, and not the removed one after a move, so the two are not
+  // matched.
   const last = old.length - 2;
   const isShift = (place: number, at: number): boolean =>
     old.length === next.length && last > 1 && Math.abs(place - at) === last;
@@ -38,8 +40,9 @@ export function keysByNames(old: readonly Content[], next: readonly Content[]): 
 }
 
 /**
- * Maps each combination of a field name and a string value to the index of the element that has it, or to -1 if several
- * elements do.
+ * Indexes the objects in a list by their string fields, so that an object can be recognized after a write has changed
+ * and moved it. Maps each combination of a field name and a string value to the index of the object that has it, or to
+ * -1 if several objects do.
  */
 function placesByName(elements: readonly Content[]): Map<string, number> {
   const places = new Map<string, number>();

@@ -18,8 +18,10 @@ import { haveSameKeys, idOf, keysOfItems, type Item, type SequenceKind } from ".
 const RIVALS_MAX = 5;
 
 /**
- * Limits the conflicting values of a list or a text to `RIVALS_MAX`, by combining the oldest into one that has all
- * their words and fields. `open` has the positions that are still in conflict.
+ * Limits the rivals of a conflict in a list or a text to `RIVALS_MAX`, by combining the oldest into one. A combined
+ * line gets the words of all those rivals: "meet at noon" and "meet on Monday" give "meet on Monday at noon". A
+ * combined list element likewise gets the fields of all of them, and keeps one value where two cannot be combined, as
+ * with numbers. `open` has the positions that are still in conflict.
  */
 export function withOldestJoined(
   rivals: readonly Disputing[],
@@ -29,9 +31,9 @@ export function withOldestJoined(
   if (rivals.length <= RIVALS_MAX) return rivals;
   const oldest = rivals.slice(0, 1 - RIVALS_MAX);
   const others = rivals.slice(1 - RIVALS_MAX);
-  // Items that had no matching identity have got a new one: this write's dot, and an index that starts at 0 in each
-  // rival (rivals.ts). The combined value has items from several rivals, so it numbers them again, or two could have
-  // the same identity.
+  // The oldest rivals are combined into one value below, which takes items from several of them. An item that could not
+  // be matched with one of the shown value has been given a new identity: this write's dot, and an index that starts at
+  // 0 in each rival (rivals.ts). Such items are numbered again, or two of them could have the same identity.
   let index = 0;
   const renumbered = (item: Item): Item => (sameMarks(item.born, OWN) ? { ...item, index: index++ } : item);
   const joinedAt = (place: number): readonly Item[] => {
@@ -42,15 +44,18 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  // The combined value was not written by any user, so readers should not be shown it. They get the newest conflicting
-  // value, so the combined one takes the timestamp of the oldest rival.
+  // The value that combines the oldest rivals was not written by any user, so readers should not be shown it. They are
+  // shown the newest conflicting value, so the combined one takes the timestamp of the oldest rival.
   return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 
 /**
- * Helps to combine two conflicting values into one. `item` is a line or an element of one of them, and `items` is what
- * the other has at that position. The words or fields of `item` that are missing there are added to the item with the
- * same identity, or else to the last one. The number of items stays the same.
+ * Helps to combine two conflicting values into one, without losing words or fields. `item` is a line or an element of
+ * one value, and `items` is what the other value has in the same dispute.
+ *
+ * Returns `items`, with the words or fields of `item` that they lack. These are added to the item that has the same
+ * identity as `item`, or else to the last of `items`. No item is added, because two sites that combine the same values
+ * would each create their own, and the items would multiply.
  */
 function withItem(items: readonly Item[], item: Item, kind: SequenceKind): readonly Item[] {
   if (items.some(({ key }) => key === item.key)) return items;
@@ -62,8 +67,9 @@ function withItem(items: readonly Item[], item: Item, kind: SequenceKind): reado
 }
 
 /**
- * The words of a line that none of `lines` has, each with a space before it. All lines are searched, because an earlier
- * combination of rivals may have put a word into a different line.
+ * For combining two conflicting texts into one: the words of a line of one text that are in none of `lines`, the other
+ * text's lines in that dispute. Each word has a space before it. All of `lines` are searched, because that text may
+ * itself be the result of such a combination, which may have put a word into a different line.
  */
 function wordsMissingIn(lines: readonly Item[], { key }: Item): string {
   const text = keysOfItems(lines).join("\n");

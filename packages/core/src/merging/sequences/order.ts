@@ -15,9 +15,10 @@ import { idOf, type Item, type Sequence, type VersionSequence } from "./sequence
  * moved elements, so that an item inserted next to such an element stays where it was inserted.
  */
 export function orderOf(versions: readonly VersionSequence[]): readonly string[] {
-  // The versions' orders are merged one after another, and where they disagree, the first wins. They can disagree if a
-  // version has reordered the list while it was still merged by ids (`reordered`). If another version has not seen that
-  // reordering, it is the newer order, so such versions go first.
+  // The versions' orders are merged one after another, and where they disagree, the one merged first wins. They can
+  // disagree if the list used to have unique ids, and a write reordered it at that time (`reordered`). A version is
+  // `ahead` if it has such a reordering that some other version has not seen. Its order is the newer one, so it goes
+  // first.
   const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
   const ahead = versions.filter(isAhead);
   const others = versions.filter((each) => !isAhead(each));
@@ -44,13 +45,15 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
   const orders = byId.map((items) => [...items.keys()]);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  // First merge the order of the items that all versions have, or that are in conflict. Where the versions disagree,
-  // the first wins, so start with the newest. That is the conflicting value which readers are shown, and it should keep
-  // the order in which it was written.
+  // Begin with the items that all versions have, or that are in conflict. Where the versions disagree about their
+  // order, `interleaved` follows the list that it gets first, so the versions are reversed to put the newest first. The
+  // newest version has the conflicting value that readers are shown, which should keep the order in which it was
+  // written.
   const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
-  // Extends one version's order (`ids`) by the items that other conflicting values have in the same disputes. They go
-  // directly next to the version's own disputed items. An item that the version has inserted then cannot land in the
-  // middle of a dispute.
+  // Extends one version's order (`ids`): wherever the version has items of a dispute, the items that the other
+  // conflicting values have in that dispute are put directly next to them. If the version has inserted an item after
+  // its own disputed items, that item then comes after those of all values. Otherwise it could land between two items
+  // of the dispute, and split the dispute in two.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();
     let before: string[] = [];
@@ -68,9 +71,11 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
 }
 
 /**
- * Adjusts the `proposed` order so that it agrees with each of `orders` (a topological sort). Merging orders one by one
- * is not enough: Ada's `b` and Bob's `a` give `b a`, and only Cy's `a b` shows that this is wrong. Returns undefined if
- * the orders contradict each other.
+ * Adjusts the `proposed` order so that it agrees with each of `orders` (a topological sort). Returns undefined if the
+ * orders contradict each other.
+ *
+ * Merging orders one by one is not enough. For example, three versions have the lists `[b]`, `[a]` and `[a, b]`. The
+ * first two share no item, so they are concatenated to `[b, a]`. Only the third shows that this is wrong.
  */
 function agreeingWith(orders: readonly (readonly string[])[], proposed: readonly string[]): string[] | undefined {
   const predecessors = new Map(proposed.map((id) => [id, new Set<string>()]));

@@ -45,13 +45,13 @@ function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandid
 }
 
 /**
- * Drops the conflicting values of a list or a text that add nothing. Each rival differs from `shown`, the value that
- * the writer saw, by items that it has or lacks. A rival is dropped if each of its differences is also found in one
- * that is kept.
+ * Drops the conflicting values of a list or a text that add nothing to the others. `shown` is the value that the writer
+ * saw. For example, one rival adds the item `x` to it, another adds `y`, and a third adds both. Then only the third is
+ * kept. Items that a rival lacks are treated in the same way.
  *
- * This bounds the number of values. If concurrent writes give the items of a conflict different identities, a merge
- * cannot tell that they have stored the same values, and keeps those of both. Their number would double with each such
- * race.
+ * This bounds the number of values. Two concurrent writes may each store all values of a conflict again, with different
+ * identities for the items. A merge cannot tell that these are the same values, and keeps both sets. So their number
+ * would double each time that two writes are concurrent.
  */
 function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): MarkedCandidate[] {
   const keysIn = ({ value }: MarkedCandidate): Set<string> => new Set(keysOfItems(contentsOf(value)));
@@ -72,15 +72,18 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
 
 /**
  * Lines up the conflicting values of a list or a text: `shown`, which the writer saw, and its rivals. Returns the items
- * of each, in which those that all values share have the same identity, and the rest are marked as disputed. A rival
- * that one item-by-item merge has produced together with `shown` has matching identities already. Any other is matched
- * with `shown` by a diff of their contents.
+ * of each. Items that all values share have the same identity, and the rest are marked as disputed.
+ *
+ * If a rival and `shown` are results of the same item-by-item merge, their identities match already. Any other rival is
+ * matched with `shown` by a diff of their contents.
  */
 function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
   const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  // The rivals get the item identities of `shown`. But `shown` gets fresh ones first if a rival that is matched by
-  // content has a provenance that seems to have begun with the same value. A concurrent edit of that rival still uses
-  // the rival's old identities, and a merge would wrongly match those with the ones given here.
+  // A rival that did not come out of the same merge as `shown` is diffed against `shown`, and takes over the identities
+  // of the items that match. But a concurrent edit of that rival still uses the rival's old identities. If the
+  // provenances of the rival and of `shown` seem to have started from the same list (`mayHaveOneStart`), a merge would
+  // treat the old and the new identities as comparable, and pair up the wrong items. In that case `shown` first gets
+  // fresh identities.
   const isKept =
     own !== undefined &&
     others.every(

@@ -1,11 +1,14 @@
 /**
  * Lines up the items of all versions by their identities, one *slot* for each identity, and merges each slot as a field
- * of an object is merged:
+ * of an object is merged. In the example, each column is a slot, and a capital letter is an edited item:
  *
- *     Ada      a   B   c       d
- *     Bob      a   b       x   D
- *     Cy       a   b   c       E
- *     result   a   B       x   disputed
+ * ```
+ * ancestor   a   b   c       d
+ * Ada        a   B   c       d
+ * Bob        a   b       x   D
+ * Cy         a   b   c       E
+ * result     a   B       x   D or E: a conflict
+ * ```
  *
  * Bob has seen `c` and lacks it, so he has removed it. Ada and Cy lack `x` because they have not seen it.
  */
@@ -30,8 +33,9 @@ export interface Slot {
   /** The merged item, which is only meaningful if `isDisputed` is false. Undefined if the item was removed. */
   item: Item | undefined;
   /**
-   * The indexes of the versions that have a say about this item. A version is left out if another has seen its content
-   * of the item and has since changed or removed it, or if it has never seen the item.
+   * The indexes of the versions that decide what becomes of this item. Two kinds of version are left out: one that has
+   * never seen the item, and one whose content for the item is outdated, because a write in another version has seen
+   * that content and has changed or removed it.
    */
   standing: readonly number[];
   /**
@@ -54,8 +58,10 @@ interface Held {
  * So both provenances must have begun with the same value.
  */
 export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
-  // If both provenances began with an empty list, every item is identified by the write that inserted it, so it does
-  // not matter when they began. The extra item that marks the end has the list's length at that time as its index.
+  // A provenance identifies the items that the list had when it first got a provenance by their index, and all later
+  // items by the write that inserted them. If both lists were empty at that moment, there are only items of the second
+  // kind, so the identities are comparable in any case. The list's length at that moment is kept as the `index` of the
+  // sentinel item that follows the last element.
   if ([a, b].every(({ revision, items }) => revision === 2 && items.at(-1)?.index === 0)) return true;
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
@@ -83,16 +89,16 @@ export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefine
 }
 
 /**
- * The write that last really changed an item. A write that has only stored a disputed item again, to keep its conflict
- * open, does not count.
+ * The dots of the write, or the concurrent writes, that last changed an item's content. While an item is in conflict,
+ * later writes copy it into their new versions to keep the conflict open. Such a copy does not count as a change.
  */
 export function sinceOf(item: Item, version: VersionSequence): Marks {
   return version.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, version);
 }
 
 /**
- * Whether the first version has seen `item`, which belongs to the version `owner`. A version that has seen an item and
- * lacks it has either removed it, or holds a conflicting item in its place.
+ * Whether the version in the first parameter has seen `item`, which belongs to the version `owner`. A version that has
+ * seen an item and lacks it has either removed it, or holds a conflicting item in its place.
  */
 export function knows({ clock }: VersionSequence, item: Item, owner: VersionSequence): boolean {
   return coversAll(clock, insertionOf(item)) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
@@ -110,9 +116,10 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
     if (coversAll(clock, marks) && !coversAll(version.clock, marksOf(other.item, other.version))) return true;
     const news = sinceOf(other.item, other.version);
     if (since === marks || !coversAll(clock, since) || coversAll(version.clock, news)) return false;
-    // `other` has seen the write that set this disputed item, and has a newer change. But if the write of `other` has
-    // also stored this item again, in another of its versions, it has kept the conflict open and has not replaced the
-    // item.
+    // `item` is in conflict. The version `other` has seen the write that set its content, and has since changed the
+    // same item (`news`), which looks like a replacement. But a write that leaves a conflict open stores one version
+    // for each conflicting value. If some version still has the same disputed content and has seen `news`, the change
+    // was made to another conflicting value, and has not replaced `item`.
     return !having.some(
       (each) => each.version.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.version.clock, news),
     );
@@ -135,15 +142,18 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
 
 /**
  * Avoids a conflict between contents of one list element that differ only in the default fields that a client's schema
- * has added (write/derived.ts). Adding defaults is not recorded as a change, so this is the case if the contents in
- * `standing` differ although their versions have seen each other's changes of the element. The oldest content that has
- * the fields of all others then wins. Otherwise `standing` is returned unchanged.
+ * has added (write/derived.ts). `standing` has the contents of the element that no other version has replaced.
+ *
+ * Adding defaults is not recorded as a change. So if the contents differ although each version has seen the others'
+ * recorded changes of the element, only defaults can be the cause. A content that has the fields of all others is then
+ * kept, and of several such the oldest. In any other case, `standing` is returned unchanged.
  */
 function withOneDerivation(standing: readonly Held[]): readonly Held[] {
   const key = standing[0]?.item.key;
   if (standing.every(({ item }) => item.key === key)) return standing;
-  // If `since` is `OWN`, the versions' provenances were not comparable, and aligning.ts has matched their elements by
-  // an id field. Two differing contents may then be two different elements with the same id, so neither may be dropped.
+  // aligning.ts sets a version's `since` to the placeholder `OWN` if the versions' item identities were not comparable,
+  // so that it had to match their elements by an id field. That field need not be unique. Two differing contents may
+  // then be two different elements with the same id, so both must stay in the merge.
   if (standing[0]?.version.since === OWN) return standing;
   const isSeenByAll = ({ item, version }: Held): boolean =>
     item.disputed.length === 0 && standing.every((other) => coversAll(other.version.clock, marksOf(item, version)));

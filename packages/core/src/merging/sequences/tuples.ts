@@ -12,8 +12,9 @@ import { isJsonNumber } from "../values/json.js";
 import { keysOfItems, type Content, type Item } from "./sequence.js";
 
 /**
- * Limits the comparisons that {@link shiftOf} makes to find by how many positions the numbers of a list have moved. In
- * a long list of equal numbers, that search would otherwise take quadratic time.
+ * {@link shiftOf} compares a list of numbers before and after a write, to see whether the write has only dropped
+ * numbers at one end and added as many at the other. This limits its comparisons. In a long list of equal numbers, the
+ * search would otherwise take quadratic time.
  */
 const STEPS_MAX = 1_000_000;
 
@@ -38,9 +39,10 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   if (!areEquallyManyNumbers(old, next)) return 0;
   const length = old.length - 1;
   const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
-  // A list into which earlier writes have inserted numbers is a series, such as recent readings, and not a tuple, such
-  // as a point. Any other list counts as a sliding window only if shifting it leaves more numbers unchanged than
-  // comparing it index by index does.
+  // Decide whether `next` is `old` with numbers dropped at one end and added at the other. If not, the write counts as
+  // replacing a tuple, such as a point, whose concurrent edits must conflict. If earlier writes have inserted numbers
+  // into the list, it is evidently a series, such as recent readings, and a shift is accepted readily. Any other list
+  // needs more evidence: few equal numbers, and a shift that keeps more numbers than an index-by-index comparison does.
   const isSeries = old.some(({ born }) => born?.length);
   if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
   const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
@@ -52,8 +54,10 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
 }
 
 /**
- * Whether the change could be a sliding window that has moved by one position. {@link shiftOf} does not accept a shift
- * if most numbers are equal, so this is the weaker test for callers that must not take a window for a tuple.
+ * Whether a write may have dropped one number at one end of a list and added one at the other, as in a list of the
+ * latest readings. {@link shiftOf} rejects such a shift if most numbers are equal, and the list then counts as a tuple:
+ * one value, such as a point, that each write replaces as a whole. This weaker test is for callers that must not assume
+ * such a replacement while the write could just as well be an append.
  */
 export function mayBeShift(old: Old, next: readonly Content[]): boolean {
   return old.length - 1 > TUPLE_MAX && (follows(old, next, 1) || follows(next, old, 1));

@@ -1,10 +1,12 @@
 /**
- * Puts the values that resolve conflicts into the draft of a merge. This needs neither clocks nor records, so the
- * console can do it in the browser.
+ * Puts the values that resolve conflicts into a merge's *draft*: the merged value, with a provisional choice at each
+ * conflict. This needs neither clocks nor change records, so the console can do it in the browser.
  *
- *     draft     { "qty": 3, "note": "b" }
- *     answers   2 at /qty, and undefined at /note
- *     result    { "qty": 2 }
+ * ```
+ * draft     { "qty": 3, "note": "b" }
+ * answers   2 at /qty, and undefined at /note
+ * result    { "qty": 2 }
+ * ```
  */
 import { canonicalJson, isJsonList, isJsonObject, memberOf, sameJson, type Json } from "./json.js";
 import type { PathStep } from "./paths.js";

@@ -49,8 +49,9 @@ function hasWords(...texts: Texts): boolean {
 }
 
 /**
- * Whether the written text has every word and punctuation mark that the rival text has added to the ancestor, and lacks
- * those that the rival has removed.
+ * Whether a newly written text contains all changes of a conflicting text (the rival), so that the rival can be
+ * dropped. The arguments are their common ancestor, the rival and the written text. The written text must have every
+ * word and punctuation mark that the rival has added to the ancestor, and lack those that the rival has removed.
  */
 export function hasEveryChange(...texts: Texts): boolean {
   return hasDifferences(...tokensOf(texts, WORDS, SYMBOLS));

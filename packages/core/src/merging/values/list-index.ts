@@ -8,14 +8,15 @@ import { nameOfStep } from "./paths.js";
 /** The index of a list's elements by one of their fields, such as `sku`. */
 interface Column {
   /**
-   * The positions in the list of the elements that must be indexed again before the next lookup, because the indexed
-   * field is new or may have changed.
+   * A patch finds the elements of a list by one of their fields, as in `sku=pen`. These are the positions of the
+   * elements whose value of that field is not indexed yet, or may have changed. They are indexed before the next
+   * search.
    */
   readonly unread: Set<number>;
   readonly names: Map<number, string>;
   /**
-   * For each name, such as `sku=pen`, the positions in the list at which it was seen, in descending order. `find` drops
-   * the positions whose element has a different name by now.
+   * Maps a field with its value, such as `sku=pen`, to the positions of the list elements that had that value when they
+   * were indexed, in descending order. `find` drops the positions whose element has a different value by now.
    */
   readonly places: Map<string, number[]>;
 }

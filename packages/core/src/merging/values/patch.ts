@@ -248,7 +248,10 @@ const READS_MAX = 16;
 
 /** The value while a patch's operations change it. */
 class Draft {
-  /** The copies that earlier operations made. They are changed in place, so that a long patch copies each part once. */
+  /**
+   * The objects and lists inside the value that this patch has already copied in order to change them. Its later
+   * operations change these copies in place, so that a long patch copies each part only once.
+   */
   readonly #owned = new Set<Json>();
   readonly #indexes = new Map<Json, ListIndex>();
   /**

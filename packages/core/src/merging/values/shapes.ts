@@ -113,7 +113,10 @@ function isStartOf(start: readonly string[], list: readonly string[]): boolean {
 function withNewKeys(known: readonly string[], list: readonly string[]): string[] {
   const isKnown = new Set(known);
   const isAnchor = new Set(unmoved(known, list));
-  /** For each known key, the new keys to insert after it. Those under `undefined` go to the start of the list. */
+  /**
+   * The strings that only `list` has must be inserted into `known`, the order merged so far. This maps a string that
+   * both have to those that follow it in `list`. Those under `undefined` have no such predecessor, and go to the start.
+   */
   const followers = new Map<string | undefined, string[]>();
   let last: string | undefined;
   for (const key of list) {
@@ -147,9 +150,9 @@ export function unmoved(known: readonly string[], list: readonly string[]): read
     readonly before: Run | undefined;
   }
   /**
-   * This is the usual search for a longest increasing subsequence. `runs[i]` is a subsequence of `i + 1` keys of `list`
-   * that are in the same order in `known`. Of all those found so far, it is the one whose last key comes earliest in
-   * `known`, and which so is easiest to extend.
+   * Finds the most keys that are in the same order in both arguments, `known` and `list`, and so count as not moved.
+   * This is the usual search for a longest increasing subsequence. `runs[i]` is such a subsequence of `i + 1` keys. Of
+   * all those found so far, it is the one whose last key comes earliest in `known`, and which so is easiest to extend.
    */
   const runs: Run[] = [];
   for (const key of list) {

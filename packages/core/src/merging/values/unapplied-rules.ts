@@ -28,7 +28,8 @@ interface Place {
   readonly depth: number;
   readonly rules: RulesAt;
   /**
-   * Set if a merge would stop at an enclosing value, and never reach this place. It has the reason for the outermost
+   * Set if this part of the value lies inside another that a merge treats as a unit, such as a list without ids, or an
+   * object with the rule `whole`. Merge rules for this part then have no effect. It has the reason for the outermost
    * such value, and that value's depth.
    */
   readonly blocked?: readonly [Obstacle, number] | undefined;
@@ -109,8 +110,9 @@ function lacksIds(place: string, rule: PathRule | undefined): string {
  */
 function indexProblem(declared: Declared, value: Json, depth: number): string | false {
   const isNamed = isJsonList(value) && value.length > 0 && declared.names[depth] !== "*";
-  // If the rule's path has a * further up, the rule may be meant for the objects that this * matches, and reach an
-  // array only by accident. So in that case, warn only if the next name looks like an array index or an element's ID.
+  // A rule whose path names a specific element of an array has no effect, and gets a warning. But a rule such as
+  // `/*/total` may be meant for the objects that its * matches, and reach an array only by accident. So if a * comes
+  // before the array, warn only if the path's name for the element (`total` here) looks like an index or an ID.
   const isMeant = !declared.names.slice(0, depth).includes("*") || /^\d+$|=/.test(declared.names[depth] as string);
   return isNamed && isMeant && `${placeIn(declared, depth)} is an array, whose elements only * can name; use * there`;
 }

@@ -1,14 +1,18 @@
 /**
  * Writes a JSON value while its conflicts stay open (I603, decision 84). The write makes one version for each
- * candidate, and each replaces all that was read. So the space depends on the candidates, and not on the number of
- * writes.
+ * conflicting value, and each replaces all that was read. So the key's size depends on the number of conflicting
+ * values, and not on the number of writes.
  *
- *     read       { "price": 4, "name": "pen" }, with a conflict at /price between 3 and 4
- *     written    { "price": 4, "name": "nib" }
+ * ```
+ * read       { "price": 4, "name": "pen" }, with a conflict at /price between 3 and 4
+ * written    { "price": 4, "name": "nib" }
  *
- *     stored     { "price": 3, "name": "pen" }   only carries the other candidate
- *                { "price": 4, "name": "nib" }
- *     next read  { "price": 4, "name": "nib" }, with the same conflict
+ * stored     { "price": 3, "name": "pen" }   only carries the other conflicting value
+ *            { "price": 4, "name": "nib" }
+ * next read  { "price": 4, "name": "nib" }, with the same conflict
+ * ```
+ *
+ * The two names do not conflict, because the change records show that "nib" has replaced "pen".
  */
 import type { OlderRelease } from "../../base/document-action.js";
 import { applyAnswers } from "../values/answers.js";
@@ -34,8 +38,8 @@ type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
 
 export interface BesideOptions extends RecordOptions, Meaning {
   /**
-   * Encodes the values of the additional versions, which keep the other conflicting values. The default is compact
-   * JSON.
+   * A write that leaves a conflict open stores the written value, and further versions for the conflicting values that
+   * the writer was not shown. This encodes the values of those further versions. The default is compact JSON.
    */
   readonly encode?: (value: Json) => Uint8Array;
   /**
@@ -85,9 +89,10 @@ export function besideConflicts(
   const waiting = new Map<CarriedConflict, CarriedConflict>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
-    // For a conflict about a list's order, the writer was shown the merged list, `drafted`. That also has the elements
-    // which only other versions have, so it differs from the newest conflicting order even without a move. If the
-    // writer has kept the order of `drafted`, treat the conflicting order as unchanged.
+    // In a conflict about a list's order, the writer was shown the merged list, `drafted`. That also has the elements
+    // which only other versions have, so it differs from the newest conflicting order even if nothing was moved. The
+    // difference must not count as a reordering by this writer, which could resolve the conflict. So if the writer has
+    // kept the order of `drafted`, proceed as if it had written the newest conflicting order unchanged.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
@@ -105,9 +110,10 @@ export function besideConflicts(
 
   const losers = choicesFor(waiting).map((pick) => {
     const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
-    // This additional version holds other conflicting values. With change records, it leaves out the write's changes,
-    // which a merge takes from the write's last version. Without change records it must include them, because every
-    // difference between the versions would be a conflict.
+    // Besides the version with the written value (`own`), the write stores this one, which holds conflicting values
+    // that the writer was not shown. If the bucket keeps change records, this version leaves out the write's changes,
+    // and a merge takes them from `own`. Otherwise it must include those changes, because every difference between the
+    // versions would be a conflict.
     const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
     const version = { value: encode(value), contentType: written.contentType };
     const [writer, ...more] = new Set(
@@ -126,8 +132,9 @@ export function besideConflicts(
 }
 
 /**
- * Applies the write's edit of the last conflicting value to the other conflicting values too. This is for a bucket
- * without change records, in which a merge cannot do that later.
+ * A writer edits the newest value of a conflict, because that is the one which it was shown. That value is the last of
+ * `candidates`. This applies the same edit to the other conflicting values. It is for a bucket without change records,
+ * in which a merge cannot do that later.
  */
 function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { isCounted }: Intent): MarkedCandidate[] {
   const own = candidates.at(-1) as MarkedCandidate;
@@ -147,9 +154,10 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
   const lists = new Set(orders.map(({ path }) => path));
   const mayLeaveList = ({ path, candidates }: CarriedConflict): boolean =>
     lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
-  // A version that lacks an element cannot store that element's position in a conflicting order. So if a list has
-  // conflicts both about its order and about the removal of an element, the orders get separate versions, which have
-  // all elements.
+  // Normally one version carries a value of every conflict at once. But a list may have one conflict about the order of
+  // its elements, and another about whether an element was removed. The version that carries the removal lacks the
+  // element, and so cannot say where an order puts it. In that case the orders are carried by versions of their own,
+  // which have all elements.
   const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];
   return groups.flatMap((group) => {
     const members = new Set(group);
@@ -158,8 +166,10 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
       const question = waiting.get(asked);
       if (question === undefined) return undefined;
       const { candidates } = question;
-      // If the write has edited the conflicting value that it was shown, only its last version may contain that edit.
-      // So the list from which the additional versions pick has that value as it was before the edit.
+      // The write stores one version with the written value, and further versions that each carry other conflicting
+      // values. This function picks the value for one of those. They must not contain the write's changes, which a
+      // merge takes from the written value. So if the write has edited the conflicting value that it was shown, they
+      // can only get that value as it was before the edit.
       const before = candidates.at(-1)?.edited
         ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
         : candidates;

@@ -33,7 +33,8 @@ export function withCandidates(
   const order = children?.get(ORDER)?.question;
   const picked = order && pick(order);
   if (picked === undefined) return putTogether(shape, parts);
-  // An element that the chosen order does not mention stays after its predecessor.
+  // The list's order is in conflict, and `picked` is the sequence of ids to use. An element of the merged list `draft`
+  // whose id is not in that sequence stays after the element that precedes it in `draft`.
   const byKey = new Map(parts);
   const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
   return keys.map((key) => byKey.get(key) as Json);

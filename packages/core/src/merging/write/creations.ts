@@ -1,10 +1,14 @@
 /**
- * The record of a value that a write creates. One entry is enough for it and all its parts, except for those that must merge with
- * a concurrent creation. For `{ "title": "Trip", "sold": 1, "tags": ["a"] }`, with the rule `sum` for `/sold`:
+ * Makes the change record for a value that a write creates. One entry is enough for the value and all its parts, except
+ * for counters and lists without ids. These get entries of their own, so that a merge can add them up or join them if
+ * another writer creates the same value concurrently. For `{ "title": "Trip", "sold": 1, "tags": ["a"] }`, with the
+ * rule `sum` for `/sold`:
  *
- *     ""      created
- *     /sold   1 was added to 0
- *     /tags   "a" was appended to an empty list
+ * ```
+ * ""      created
+ * /sold   1 was added to 0
+ * /tags   "a" was appended to an empty list
+ * ```
  */
 import { assignedTally } from "../record/assignments.js";
 import { amountIn } from "../record/cursor.js";
@@ -27,15 +31,19 @@ export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlin
  */
 const LISTS_MAX = 32;
 /**
- * Lists nested in the elements of a newly created list with ids get a provenance too, so that concurrent creations of
- * them merge. That is done only if the outer list has at most this many elements.
+ * A write that creates a list without ids gives it a provenance, so that it can be merged with a concurrent creation.
+ * Such lists may also be nested in the elements of a new list with ids. They then get a provenance only if that outer
+ * list has at most this many elements.
  */
 const ELEMENTS_MAX = 8;
 
 /**
- * Adds tallies for the counters in a newly created `value` to `node`, the value's node in the change record. For a put
- * without a read, one tally says that the put has overwritten all counters. For any other write, each counter is
- * recorded as an increment from 0, with a receipt, so that it counts only once if the write is retried.
+ * Adds tallies for the counters in a newly created `value` to `node`, the value's node in the change record.
+ *
+ * A put without a read sets its counters, and does not add to them, because its writer did not know their old numbers.
+ * The whole value then gets one tally, which has no running totals and only that put's dot (`assigned`). For any other
+ * write, each counter is recorded as an increment from 0, with a receipt, so that it counts only once if the write is
+ * retried.
  */
 export function withCounters(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;
@@ -97,8 +105,10 @@ export function withLists(
 }
 
 /**
- * Whether a newly created list is recorded as an append to an empty list. A DynamoDB update says explicitly whether it
- * appends. Any other list counts as appended, unless it contains numbers, and so may be a tuple.
+ * Whether a newly created list is recorded as an append to an empty list, so that a merge concatenates it with a
+ * concurrently created one. A DynamoDB update says explicitly whether it appends. Any other list counts as appended,
+ * unless it contains numbers. It may then be a tuple, such as a point, and `[1, 2]` and `[3, 4]` must not merge to `[1,
+ * 2, 3, 4]`.
  */
 function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Counting): boolean {
   return (
@@ -107,11 +117,12 @@ function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Coun
 }
 
 /**
- * The base for the tags of a new list's elements (`Origin.name`), or 0 for the default. A merge keeps elements with the
- * same tag only once, as it does for a retried insertion.
+ * The number from which the tags of a new list's elements are computed, by adding each element's index (`Origin.name`).
+ * A merge keeps elements with the same tag only once. The result 0 means that the number is derived from the write
+ * itself as usual, so that only its retries get the same tags.
  *
- * For a put without a context, the base is a hash of the list, so concurrent puts of equal lists give one list. Two
- * sites can then each store the same defaults and edit them, without duplicating the elements.
+ * For a put without a context, the number is a hash of the list, so concurrent puts of equal lists give one list. Two
+ * sites can then each store the same initial list and edit it, without duplicating the elements.
  */
 function nameOf(list: readonly Json[], { hasNoContext, changes }: Counting): number {
   return hasNoContext === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;

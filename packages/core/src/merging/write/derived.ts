@@ -1,15 +1,19 @@
 /**
  * Records a write whose writer was shown more than is stored, because the client's schema has added defaults or has
  * migrated the value. What the schema has *derived* must not count as that writer's change. Otherwise two writers would
- * each seem to have made it, and a counter would get it twice (I1190). With the rule `sum` for `/qty`:
+ * each seem to have made it, and a counter would get it twice (I1190).
  *
- *     stored    { "count": 5, "title": "milk" }   written by A1
- *     shown     { "qty": 5,   "name": "milk" }
- *     written   { "qty": 4,   "name": "milk" }
+ * In this example, the schema renames two fields, `/qty` has the rule `sum`, and A1 is the dot of an earlier write:
  *
- *     /count, /title   removed by this write
- *     /qty             changed by this write, which has added -1 to what A1 had set
- *     /name            created by this write, but unchanged since A1
+ * ```
+ * stored    { "count": 5, "title": "milk" }   written by A1
+ * shown     { "qty": 5,   "name": "milk" }
+ * written   { "qty": 4,   "name": "milk" }
+ *
+ * /count, /title   removed by this write
+ * /qty             changed by this write, which has added -1 to what A1 had set
+ * /name            a new path, whose value is derived from A1's data and was not edited
+ * ```
  *
  * The entry of `/name` has the write's own dot, as an upper bound. If it had the dot A1, a version that has seen A1 and
  * lacks `/name` would seem to have removed it, and the value would be lost under both names. docs/formats/changes.md,
@@ -71,9 +75,10 @@ export function startIn(bytes: Uint8Array | undefined, text: TextCodec): Start |
 }
 
 /**
- * Records a write against the value that the writer was shown, with its schema's defaults and migrations, instead of
- * the stored value `old`. It calls `record` with the shown value, and then marks the derived paths that the writer has
- * left unchanged.
+ * Computes the change record of a write whose writer was shown the stored value `old` with its schema's defaults and
+ * migrations. It calls `record` to compare the written value with that shown form, so that only the writer's own edits
+ * count as changes. Then each path that the schema has computed, and that the writer has left unchanged, gets an entry
+ * which says that its value is derived. A merge lets a real change win over such a value.
  */
 export function recordedFromStart(
   trail: Trail,
@@ -122,15 +127,18 @@ class Derivation {
   }
 
   /**
-   * Applies the schema's changes, from `stored` to `shown`, to the value and the record at the cursor `at`. A path
-   * whose value is no longer `stored` was changed after the writer's read, and stays as it is.
+   * Makes a stored value and its change record look as if the client's schema had been applied before the write. `at`
+   * points to the value and the record at one path. `stored` is what the client has read there, and `shown` is what its
+   * schema has made of that. A path whose value is no longer `stored` was changed after the writer's read, and stays as
+   * it is.
    */
   applied(trail: Trail, at: Cursor, stored: Json | undefined, shown: Json | undefined): Cursor {
     if (sameJson(stored, shown) || at.node?.open === "here") return at;
     const { rule } = trail.rules;
     const apart = at.isWhole ? undefined : takeApart([at.value, stored, shown], rule);
-    // If a schema gives the elements of a list an `id` in addition to their `sku`, the list is merged by the new field
-    // from now on.
+    // A list is merged by the first usual id field that all its elements have, and `id` comes before `sku`. So if the
+    // schema adds an `id` to elements that have a `sku`, the list is merged by the new field from now on. The record's
+    // entries for the old ids do not fit any more, so the list is treated as converted as a whole.
     const hasNewIds = isJsonList(shown) && shown.length > 0 && apart?.shape !== takeApart([shown], rule)?.shape;
     if (apart === undefined || (hasNewIds && at.node?.open === undefined)) {
       if (!sameJson(at.value, stored)) return at;
@@ -157,9 +165,10 @@ class Derivation {
   }
 
   /**
-   * Handles a path whose value the client's schema has added, removed or converted as a whole. Returns a cursor with
-   * `shown`, the value that the writer saw there, and with record entries for it. The write is then compared with that
-   * cursor. For a removed path the cursor stays as it is, so the write is recorded as removing it.
+   * Handles a path whose value the client's schema has added, removed or converted as a whole. `at` has the stored
+   * value and its node in the change record. Returns the same for `shown`, the value that the writer saw there, as if
+   * that had been stored. The written value is later compared with this result to find the writer's own changes. For a
+   * removed path, `at` is returned unchanged, so the write is recorded as removing it.
    */
   #replaced(trail: Trail, at: Cursor, shown: Json | undefined, hasNewIds: boolean): Cursor {
     const { value: stored, stamp } = at;
@@ -171,17 +180,21 @@ class Derivation {
     const isNew = stored === undefined && at.node === undefined;
     const kind = isNew ? "new" : stored !== undefined && isExtensionOf(shown, stored) ? "extended" : "converted";
     const node = this.#derived(trail, shown, { since: unionOf([this.since, at.marks]), stamp, kind });
-    // A converted value is normally recorded as the writer's own change. But if the schema has given ids to a list's
-    // elements, the entry must still show that a schema was at work. A merge needs that to notice that two writers'
-    // schemas have given the same elements different ids.
+    // If the client's schema has converted a stored value into another form, that is normally recorded as the writer's
+    // own change. But if the conversion has given ids to a list's elements, the entry must still show that a schema was
+    // at work. A merge needs that to notice that two writers' schemas have given the same elements different ids.
     if (hasNewIds && kind === "converted") this.#ifUnchanged.set(node.entry as PathEntry, derivationEntry(OWN));
     return new Cursor(shown, node, at.above, at.isWhole);
   }
 
   /**
    * Applies a schema's changes to the elements of a list without ids. The elements keep their identities and their last
-   * changes. But if the schema has converted a value without adding a field, as from liters to milliliters, the list
-   * counts as this writer's change: a merge could not tell which elements are converted already.
+   * changes, so the schema's work does not count as a change. A merge recognizes the migrated form of an element by its
+   * added fields, and prefers it.
+   *
+   * That fails if the schema has converted an element without adding a field, as from liters to milliliters: nothing
+   * then shows which of two contents is the converted one. In that case, the converted list counts as this writer's
+   * change.
    */
   #withDerivedItems(trail: Trail, at: Cursor, stored: readonly Json[], shown: readonly Json[]): Cursor {
     const isConverted = (was: Json, place: number): boolean =>
@@ -210,8 +223,10 @@ class Derivation {
     const isSequence = apart === undefined && sequenceKind(value, rule) !== undefined;
     const entry = {
       ...boundOf(since, since, stamp),
-      // A new value or a counter gets a tally without totals. It says that nothing was added to the value since the
-      // writes in `base`, from whose data the schema has computed it.
+      // A tally without totals says that nothing was added to a value since the writes in `base`, from whose data the
+      // schema has computed it. A counter needs that so that the writer's increment can be recorded on top. A value
+      // that the schema has added (`new`) gets one even if it is no counter, because the change record also uses such a
+      // tally as its sign for a derived value (record/derivations.ts).
       tally: kind === "new" || (rule === "sum" && isCountable(value)) ? { base: since, totals: [] } : undefined,
       provenance: isSequence ? provenanceOf(firstSequence(contentsOf(value), since, false)) : undefined,
     };
@@ -229,8 +244,9 @@ class Derivation {
       const isNeeded = child.children ?? child.entry?.provenance ?? below.rules.rule === "sum";
       if (isNeeded !== false) children.set(below.token, child);
     }
-    // The schema has changed a list whose elements now have ids. Record that this has moved no element, so that the
-    // moves of concurrent writers can still be merged.
+    // The schema has changed a stored list, and the result is a list with ids, either because the schema has added them
+    // or because the list had them already. The schema's work does not count as the writer moving elements. So record
+    // the order as having no moves, which lets the moves of concurrent writers be merged.
     if (kind !== "new" && apart !== undefined && isKeyed(apart.shape))
       children.set(ORDER, leafOf({ ...boundOf(since, NO_MARKS, stamp), provenance: movesFrom(since, []) }));
     return children.size === 0
@@ -240,9 +256,9 @@ class Derivation {
 }
 
 /**
- * Whether the path `steps` is at or inside a value that the schema has migrated (removed or converted), and that also
- * differs from the stored one in the written value `next`. Returns the number of steps to that value, or undefined if
- * there is none.
+ * Finds out whether the path `steps` is at or inside a field that this write migrates. That is a field which the
+ * client's schema has removed or converted, and for which the written value `next` does not have the stored content
+ * either. Returns the number of steps that lead to that field, or undefined if there is none.
  */
 export function migratedDepth(
   start: RecordOptions["start"],
@@ -259,10 +275,12 @@ export function migratedDepth(
 }
 
 /**
- * Returns a function that guesses which defaults a writer was shown, if its request does not say, as when a form is
- * submitted to another server than the one that rendered it. If the write adds a field that a concurrent version has
- * derived from the same read, this writer was shown that field too. `standing` has the key's present versions, and
- * `seen` is the clock of the read.
+ * Returns a function that guesses which defaults the client's schema has added to the value that a writer was shown. It
+ * is used if the request does not say, as when a form is submitted to another server than the one that rendered it.
+ *
+ * The write may add a field that a concurrent version has recorded as its schema's default, starting from the same
+ * read. Clients of one application usually share a schema, so this writer is assumed to have been shown that default
+ * too. `standing` has the key's present versions, and `seen` is the clock of the read.
  */
 export function startAmong(
   standing: readonly MergeVersion[],

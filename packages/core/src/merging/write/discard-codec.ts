@@ -6,11 +6,14 @@ import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes
 import type { Stamp } from "../../base/hlc.js";
 
 export interface Discard {
-  /** The path of the conflict. */
+  /** The path in the document, such as `/price`, of the conflict from which this value was discarded. */
   readonly path: string;
   /**
-   * The conflict's location, as JSON: its `steps` and `order` (see `Place`), and as `depth` the number of steps that
-   * lead to `around`.
+   * Where to put the discarded value back, as a JSON object with these members:
+   * - `steps`: the conflict's path, as a list of member names and element ids.
+   * - `order`: set if the conflict was about the order of the list at that path.
+   * - `depth`: set if the write has also removed an enclosing object or list (the field `around`). It is the number of
+   *   steps that lead to that object or list.
    */
   readonly place: string;
   /** The discarded value as JSON. Undefined if that side of the conflict was a removal of the path. */

@@ -53,9 +53,10 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     if (questions.length === 0) return ok(undefined);
     const after = show(input.after);
     const open = new Map(withoutDeletes(after?.questions ?? []).map((question) => [question.path, question]));
-    // Find the conflicts from before the write that may have lost a value, by comparing the values' timestamps before
-    // and after. Counting the values is not enough, because a new one may have replaced the lost one. A conflict about
-    // a list or a text is always included: a value may remain, and still have lost some of its items.
+    // Find the conflicts from which the write may have discarded a value. A conflicting value keeps its timestamp when
+    // it is edited or stored again, so one whose timestamp is missing after the write may be gone. Counting the values
+    // is not enough, because a new one may have replaced the discarded one. A conflict about a list or a text is always
+    // included: a value may remain, and still have lost some of its items.
     const shrunk = questions.filter(({ path, candidates }) => {
       const stamps = new Set(open.get(path)?.candidates.map(({ stamp }) => stamp));
       return candidates.some(({ stamp, value }) => !stamps.has(stamp) || hasItems(value));
@@ -200,7 +201,10 @@ export interface Restoring {
 }
 
 export interface Restored extends Pick<ShownDocument, "bytes" | "contentType"> {
-  /** The paths of the document's unresolved conflicts, except for one at the path that is being restored. */
+  /**
+   * A user can put a discarded conflicting value from the key's history back into the document. These are the paths of
+   * the document's unresolved conflicts, except for one at the path where that value goes.
+   */
   readonly otherQuestions: readonly string[];
 }
 

@@ -74,8 +74,8 @@ interface Base {
   readonly versions: readonly Sibling[];
   readonly replaces?: CausalContext | undefined;
   /**
-   * Whether the write also replaces the tombstone of a delete that was concurrent with these versions. Otherwise the
-   * tombstone remains as a sibling, and so does the conflict between the delete and the value (I920).
+   * Whether the write also replaces the tombstone of a delete that was concurrent with the document that it edits.
+   * Otherwise the tombstone remains as a sibling, and so does the conflict between the delete and the document (I920).
    */
   readonly endsDeletes?: boolean;
 }
@@ -175,9 +175,10 @@ class Editor {
     if (tooLarge !== undefined) return tooLarge;
 
     const written = { value, contentType };
-    // A put is blind if its value is not an edit of an earlier one. It then overwrites the document's counters and its
-    // expiry, instead of adding to them and keeping it. A put is an edit if its read found a value, or if it sends the
-    // default from which it started as `base`. A `base` of `null` does not count.
+    // A put is blind if its value is not an edit of an earlier one. A blind put overwrites the document's counters and
+    // expiry, whereas an edit increments the counters and keeps the expiry. A put is an edit if it has the context of a
+    // read that found a value. It is also one if the read found nothing, and the client sends the default document that
+    // it has edited instead, as `base`. A `base` of `null` does not count.
     const first = edited?.value ?? undefined;
     const isBlind =
       seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context) && first === undefined);
@@ -201,8 +202,9 @@ class Editor {
     const made = base
       ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease, parsed })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
-    // Tag the version with the write's operation ID, so that two attempts become one version, as for any put. Not if
-    // the value may have counters: a merge then needs both versions, whose receipts make each increment count once.
+    // Tag the version with the write's operation ID, so that only one is kept if a retry has created a second. Not if
+    // the value may have counters: a later write may already include one attempt's increment in its number, and the
+    // other attempt must stay visible to the merge, which uses the receipts of both to count the increment once.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
     return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
   }
@@ -248,8 +250,9 @@ class Editor {
         'a resolution must be JSON such as {"/title":"Milk"}, or [["/note"]] to remove a path',
       );
     const current = this.#baseOf(this.input.versions);
-    // A resolution of the conflict with a delete sets the whole value. It is applied to the versions that its writer
-    // read, so that it cannot undo later writes.
+    // If the document was deleted and concurrently written, the conflict is at the path "", and its resolution is a
+    // whole document or a delete. Such a resolution replaces only the versions that its writer has read. Later writes
+    // then remain as siblings and are merged with it, instead of being overwritten.
     const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
     const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the conflicts have changed since that read; read again");
@@ -277,8 +280,8 @@ class Editor {
       answers.push({ ...question, value });
     }
     // If the newest value of a conflict is the removal of an element, readers are not shown that element. A resolution
-    // that keeps it must put it back in its old position. So start from the merge's `draft`, which still has all such
-    // elements, and remove again those that the caller has not resolved.
+    // that keeps the element must put it back in its old position. So start from the merge's `draft`, which still has
+    // all such elements. Each of them whose conflict the caller has not resolved is then removed again.
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
@@ -293,8 +296,9 @@ class Editor {
   }
 
   /**
-   * The versions as the writer's release merges them. A client of an older release may see different conflicts, and its
-   * resolution names the paths of those.
+   * A client of an older Kvorum release merges siblings differently, so it may see different conflicts, and its
+   * resolution names the paths of those. This rewrites the versions so that this node's merge finds the same conflicts
+   * as that client. For a current client, they are returned unchanged.
    */
   #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
     const { olderRelease } = this.input.argument;
@@ -311,11 +315,12 @@ class Editor {
   }
 
   /**
-   * Applies a save by a three-way merge of `base` (the document that the writer edited), `saved`, and the present
-   * document. This is used if the versions of the writer's read are no longer known, or do not equal `base` (I1592).
+   * Applies a put by a three-way merge of `base` (the document that the client had read), `saved` (the edited document
+   * that it has sent), and the present document. This is used if the versions of the client's read are no longer known,
+   * or do not equal `base` (I1592).
    *
-   * Returns undefined if the key has no document, or if this node has missed a write that the writer has read. The
-   * merge would then conclude that this write had been undone.
+   * Returns undefined if the key has no document, or if this node has missed a write that the client has read. The
+   * merge would then conclude that the missed write had been undone.
    */
   #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): Versions | undefined {
     const { versions, rules } = this.input;
@@ -408,8 +413,9 @@ class Editor {
     const isInTheWay = read === undefined && replaced > 0;
     const shown = values.length > 1 && (isCrowded || isInTheWay) ? this.#show(versions) : undefined;
     if (shown === undefined) return [];
-    // A merge stores one version for each value of a conflict that stays open. So it is worth doing only if each
-    // conflict has clearly fewer values than the key has versions now.
+    // To reduce the number of siblings, this function merges them and writes the result back. But if conflicts stay
+    // open, that write needs one version for each conflicting value. So it saves space only if each conflict has
+    // clearly fewer values than the key has versions now.
     const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
     if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
@@ -434,9 +440,11 @@ class Editor {
   #seenBase(): Base | undefined {
     const { seen, versions } = this.input;
     const { text } = this.#options;
-    // An open conflict is stored as several versions, one for each conflicting value. The response to a retried write
-    // may have a context that covers only one of them. An edit recorded against that version alone would look like a
-    // resolution of the conflict. So return undefined in that case, and the caller tries `#baseWithRivals`.
+    // This method returns the versions that the writer has read, with one exception. An open conflict is stored as
+    // several versions of one write, one for each conflicting value. The response to a retry of that write may have a
+    // context that covers only one of them. An edit recorded against that version alone would look like a resolution of
+    // the conflict. So return undefined in that case, and the caller tries `#baseWithRivals`, which adds the other
+    // versions.
     const read = valuesOf(seen?.versions ?? []);
     const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
     if (areCarried(others, text) && areCarried(read, text)) return undefined;
@@ -457,8 +465,9 @@ class Editor {
     if (seen?.versions === undefined || own === undefined) return undefined;
     const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
       !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
-    // Look for the versions with the other conflicting values among the key's present ones, and among those that the
-    // client has sent with its request. Later writes may have replaced them on this node.
+    // The writer's context covers one version of an open conflict, `own`. Look for the versions that hold the remaining
+    // values of that conflict. Later writes may have replaced them on this node, so search the versions that the client
+    // has sent with its request as well as the key's present ones.
     const known = new Map([...(seen.sent ?? []), ...versions].map((each) => [formatDot(each.dot), each]));
     const rivals = valuesOf([...known.values()]).filter(
       (each) => isOfSameRead(each) && areCarried([each], this.#options.text),

@@ -1,14 +1,17 @@
 /**
- * Applies a save to the present document by a three-way merge. This is for a writer that has also sent the value which
- * it edited (`base`), if the node no longer has the versions of that read, or if they show another value (decision
- * 106). The three values are given a made-up history, so that the usual merge can combine them, with all its rules:
+ * Applies a client's put to the present document by a three-way merge (decision 106). The client has read a document
+ * (`base`), edited it (`saved`), and sent both. Normally the node compares `saved` with the stored versions that the
+ * client has read. This file is used if it no longer has those, or if their value is not `base`. The three values are
+ * given a made-up history, so that the usual merge can combine them, with all its rules:
  *
- *     base       { "items": ["book"],                "note": "a" }
- *     present    { "items": ["book", "pen"],         "note": "b" }
- *     saved      { "items": ["book", "lamp"],        "note": "c" }
+ * ```
+ * base       { "items": ["book"],                "note": "a" }
+ * present    { "items": ["book", "pen"],         "note": "b" }
+ * saved      { "items": ["book", "lamp"],        "note": "c" }
  *
- *     merged     { "items": ["book", "pen", "lamp"], "note": "b" }   replaces the present versions
- *     disputed   { "items": ["book", "pen", "lamp"], "note": "c" }   stands beside it, so /note is a conflict
+ * merged     { "items": ["book", "pen", "lamp"], "note": "b" }   replaces the present versions
+ * disputed   { "items": ["book", "pen", "lamp"], "note": "c" }   becomes its sibling, so /note is a conflict
+ * ```
  */
 import type { Stamp } from "../../base/hlc.js";
 import type { Dot } from "../../versions/actor.js";
@@ -22,11 +25,14 @@ import { RulesAt, type MergeRules } from "../values/rules.js";
 import { recordChanges } from "./recording.js";
 
 export interface EditOfBase {
-  /** The present document, plus those changes of the save that do not conflict with changes by other writers. */
+  /**
+   * The present document, plus those changes of the client's put that do not conflict with changes by other writers.
+   */
   readonly merged: Json;
   /**
-   * Set if some changes of the save conflict with those of other writers. `value` is the merged document with the
-   * save's values at those paths, and `ancestor` is the same with the values from before the conflict.
+   * Set if some changes of the client's put conflict with what other writers have changed since the client's read.
+   * `value` is the merged document with the client's values at those paths, and `ancestor` is the same with the values
+   * from before the conflict.
    */
   readonly disputed: { readonly value: Json; readonly ancestor: Json } | undefined;
 }
@@ -36,8 +42,8 @@ export interface ThreeValues {
   readonly present: Json;
   readonly saved: Json;
   /**
-   * The open conflicts of the `present` document that the writer cannot have seen when it read `base`. The save must
-   * not resolve these by accident.
+   * The open conflicts of the `present` document that the writer cannot have seen when it read `base`. Its put must not
+   * resolve these by accident.
    */
   readonly unseen: readonly OpenPath[];
 }
@@ -83,8 +89,9 @@ function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules):
 
 function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
   const { text, keyedHash, mergeText } = options;
-  // The three values get made-up versions with change records, only for this merge. Those records are never stored, so
-  // they can keep all earlier values readable (`values`), even if the bucket's setting forbids that.
+  // To merge the document that the client read (`base`), its edit (`saved`) and the `present` document, give each a
+  // made-up version with a change record. These records are never stored, so they can keep all earlier values readable
+  // (`values`), even if the bucket's setting `changes` says that stored records must hide them.
   const recording = { text, keyedHash, mergeText, changes: "values" } as const;
   const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
     const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };

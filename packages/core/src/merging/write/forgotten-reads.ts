@@ -1,15 +1,22 @@
 /**
- * Makes the change record for a save when the node no longer has the versions that the writer had read. That record
- * cannot say what the save has changed. For most paths a merge can tell from the other versions' records, but not for a
- * path that they have changed three times:
+ * Makes the change record for a put when the node no longer has the versions that the writer had read. Without them,
+ * the node cannot tell what the put has changed.
  *
- *     read, and forgotten   { "phone": 1, "city": "Rome" }
- *     since then            { "phone": 1, "city": "Oslo" }     after Paris and Bern
- *     saved                 { "phone": 2, "city": "Rome" }
+ * For most paths, a merge still finds the value that the writer read among the earlier values in the other versions'
+ * records. But an entry keeps only two earlier values, so that fails for a path that others have changed three times:
+ *
+ * ```
+ * read, and forgotten   { "phone": 1, "city": "Rome" }
+ * since then            { "phone": 1, "city": "Oslo" }     after Paris and Bern
+ * the put               { "phone": 2, "city": "Rome" }
+ * ```
  *
  * `/city` is a conflict. Readers are shown its newest value, which would be Rome, although the writer has probably not
- * touched that field. So this record gives Rome the time of the read, and Oslo is shown. The record also gives
- * identities to the elements of a list without ids (sequences/forgotten-lists.ts). It says nothing else.
+ * touched that field. So the node merges the put with the other versions in advance, to find such conflicts. At each,
+ * the record gives the put's value the timestamp of the read, which is in the put's context, and Oslo is shown.
+ *
+ * The record also gives identities to the elements of a list without ids (sequences/forgotten-lists.ts). It says
+ * nothing else.
  */
 import type { Stamp } from "../../base/hlc.js";
 import type { CausalContext } from "../../versions/context.js";
@@ -34,8 +41,9 @@ export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType
 }
 
 /**
- * If the node no longer has the versions that a writer had read, it works out the write's change record by a merge with
- * all concurrent versions. With more of them than this, that would be too slow, and the write gets no record.
+ * If the node no longer has the versions that a writer had read, it merges the written value with all concurrent
+ * versions on trial. That shows at which paths they will conflict, and the write's change record describes only those.
+ * With more concurrent versions than this, the merge would be too slow, and the write gets no record.
  */
 const VERSIONS_MAX = 32;
 /**
@@ -46,8 +54,12 @@ const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
 
 /**
  * The change record for a write whose writer had read versions that the node no longer has. `standing` has the key's
- * versions before the write. The record only helps at paths where the write would conflict with those: it lets readers
- * see the other writers' value, and lets lists merge element by element. Returns undefined if there is no such path.
+ * versions before the write.
+ *
+ * The record describes only paths at which the write would conflict with those versions, and is undefined if there are
+ * none. Where another writer is known to have changed such a path, and this writer is not, the record backdates this
+ * write's value. Readers are shown the newest value of a conflict, and so get the other writer's. For a list, the
+ * record has the elements' identities, so that it can be merged element by element.
  */
 export function recordOfForgottenRead(
   standing: readonly MergeVersion[],
@@ -77,9 +89,10 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
     latest = Math.max(latest ?? 0, stamp);
   }
-  // The saved lists get a provenance, which is reconstructed from the concurrent versions. That is done only if the
-  // write replaces none of the key's present versions. Those may be in conflict with each other, which the concurrent
-  // versions would not show.
+  // Give a provenance to each list in the written value that would otherwise be a conflict. It is reconstructed from
+  // `others`, the key's versions that the writer has not read. That is done only if the key has no further versions,
+  // which the writer has read and this write replaces. Those may hold conflicting values of the list, and a
+  // reconstruction from `others` alone would miss them.
   const mayIdentify = others.length === standing.filter(({ deleted }) => deleted !== true).length;
   let hasList = false;
   for (const { steps, order, candidates } of mayIdentify ? merge.open : []) {

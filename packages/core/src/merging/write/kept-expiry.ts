@@ -25,8 +25,8 @@ export function keptExpiry(input: FunctionInput<unknown>, { ttlSeconds, expiresA
 }
 
 /**
- * A value that has expired between its read and its edit gets the same lifetime again. In a bucket without a TTL, it
- * would otherwise never expire.
+ * The expiry for an edit of a value that has expired since the writer read it. The edited value gets the TTL that the
+ * expired one was created with, counted from now. In a bucket without a TTL, it would otherwise never expire.
  */
 function renewed({ gone = [] }: FunctionInput<unknown>): Expiry {
   const lifetimesMs = gone.flatMap((each) =>

@@ -1,10 +1,12 @@
 /**
- * A fast path for recording. Most updates change a few values and leave all names in place. For those, one pass over
- * the bytes finds what differs, and only that is parsed. Recording the narrowed values gives the same entries as
- * recording the whole ones.
+ * A shortcut for computing a write's change record. Most updates change a few values and leave all names in place. For
+ * those, one pass over the old and the new JSON bytes finds what differs, and only that is parsed. Comparing these
+ * narrowed values gives the same record entries as comparing the whole ones.
  *
- *     old   {"name":"pen","stock":{"rome":1,"oslo":2}}   narrowed to   { "stock": { "oslo": 2 } }
- *     new   {"name":"pen","stock":{"rome":1,"oslo":3}}   narrowed to   { "stock": { "oslo": 3 } }
+ * ```
+ * old   {"name":"pen","stock":{"rome":1,"oslo":2}}   narrowed to   { "stock": { "oslo": 2 } }
+ * new   {"name":"pen","stock":{"rome":1,"oslo":3}}   narrowed to   { "stock": { "oslo": 3 } }
+ * ```
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { isJsonList, isJsonObject, memberOf, parseJson, type Json } from "../values/json.js";
@@ -51,7 +53,10 @@ export function narrowed(
 }
 
 class Scan {
-  /** The scan's current offset in the old bytes. The corresponding offset in the new bytes is `#at + #shift`. */
+  /**
+   * This class compares the JSON bytes of a value before and after a write. `#at` is the offset that it has reached in
+   * the old bytes. The corresponding offset in the new bytes is `#at + #shift`.
+   */
   #at = 0;
   #shift = 0;
   /**
@@ -60,13 +65,16 @@ class Scan {
    */
   #sameEnd = 0;
   /**
-   * While `#endOfPart` scans a nested object or list, it notes here the offset of the last child that it has reached.
-   * The children before that one are equal in both values, so a descent into the nested value can start there.
+   * Saves work in the search for where a write's old and new JSON differ. While `#endOfPart` skips over a nested object
+   * or list, up to the first differing byte, it notes here the offset of the last child that it has reached. The
+   * children before that one are equal in the old and the new JSON, so the search inside the nested value can start
+   * there.
    */
   #innerPart = 0;
   /**
-   * The parsed lists that are incomplete, because the scan has left out the elements that are equal in the old and the
-   * new JSON. {@link hasReliableIds} later checks that this was safe.
+   * This class parses only the parts of a JSON value that a write has changed. These are the lists from which it has
+   * left out unchanged elements. That gives a correct change record only for a list that is merged by its elements'
+   * ids, and not by their positions, which {@link hasReliableIds} checks later.
    */
   readonly #partialLists: Json[] = [];
   readonly #oldWords: DataView;
@@ -87,10 +95,13 @@ class Scan {
   }
 
   /**
-   * Scans the object or the list that begins at the current offset in both values, up to its end or to the last
-   * difference. Returns its old and its new form, with only the parts that differ, or undefined if the fast path does
-   * not apply. The bytes before the offset `equalUpTo` are known to be equal. `known` is the new value at this path, if
-   * it is parsed already.
+   * Compares the object or the list at the current offset in the JSON from before a write with that from after it.
+   * Returns its old and its new form, with only the members or elements that differ, because the change record needs no
+   * others. Returns undefined if the two cannot be compared in one pass, for example because a member was added or
+   * removed.
+   *
+   * The bytes before the offset `equalUpTo` are known to be equal. `known` is the new value at this path, if it is
+   * parsed already.
    */
   parts(rules: RulesAt, depth: number, known: Json | undefined, equalUpTo = 0): Pair | undefined {
     const { old } = this;
@@ -149,9 +160,10 @@ class Scan {
   }
 
   /**
-   * Parses a list in both the old and the new JSON, with all its elements, and moves the scan past it. The list begins
-   * at the offset `from` in the old bytes, and at `from + shift` in the new. Its elements before the offset `rest` are
-   * known to be equal.
+   * Parses all elements of a list that a write has changed, both in the JSON from before the write (`old`) and from
+   * after it (`next`), and moves the current offset past the list. The list begins at the offset `from` in the old
+   * bytes, and at `from + shift` in the new. Its elements before the offset `rest` in the old bytes are known to be
+   * equal.
    *
    * Equal elements at the start and at the end are parsed only once, and both results share them, so that a later
    * comparison can tell by reference that they are equal.
@@ -192,12 +204,13 @@ class Scan {
   }
 
   /**
-   * The scan leaves out the list elements that are equal in the old and the new JSON. This checks that the change
-   * record will be the same as for the complete lists. Each such list must be merged by id, and its remaining elements
-   * must have the same ids in the old and the new value.
+   * `old` and `next` are a value before and after a write, reduced to the parts that differ. Some lists in them
+   * (`#partialLists`) lack their unchanged elements. This checks that they will still give the same change record as
+   * the complete lists. For each of those lists:
    *
-   * The ids must also be unique, which cannot be seen without the omitted elements. So the old change record (`node`)
-   * must show that an earlier write has found them unique, by splitting the list by the same id field.
+   * - It must be merged by ids, and its remaining elements must have the same ids before and after the write.
+   * - The ids of the complete list must be unique. That cannot be seen without the omitted elements. But the old change
+   *   record (`node`) proves it, if it has the list's elements under the same id field.
    */
   hasReliableIds([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
     if (this.#partialLists.length === 0) return true;

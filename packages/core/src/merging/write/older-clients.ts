@@ -27,9 +27,9 @@ import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 
 /**
- * Rewrites the versions so that the present merge gives the result that a client of the older `release` gets from the
- * originals. There is one difference: separate insertions with equal content all stay, whereas the older client shows
- * them once.
+ * Rewrites the versions so that merging them with this release's code gives the value that a client of the older
+ * `release` gets from the original versions. The two results can differ in one way: if separate writes have inserted
+ * equal items, this release's merge keeps them all, whereas the older client shows them once.
  */
 export function asReadBy<V extends MergeVersion>(
   release: OlderRelease,
@@ -60,8 +60,10 @@ function withoutEditsBesideConflict(entry: PathEntry): PathEntry {
 /** The write of an older client, translated into the write that a current client would have made. */
 export interface Translated {
   /**
-   * The versions with which the written value is compared, to record what the write has changed. These are the versions
-   * that the client has read, or if its edit could not be translated, the same as its older release sees them.
+   * The versions with which the written value is compared, to record what the write has changed. Normally these are the
+   * versions that the client has read, and its edit has been applied to this release's merge of them. If that would
+   * duplicate a list item, the client's value is kept as it was sent. The versions are then rewritten so that they
+   * merge as they did in the older client (see {@link asReadBy}).
    */
   readonly versions: readonly MergeVersion[];
   readonly value: Json;
@@ -81,9 +83,12 @@ export function translated(
   const now = shownFor(versions, rules, options);
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
-  // `then` is the merged value as the older client has shown it, and `now` as this release merges it. `moved` is the
-  // client's edit applied to `now`. That may have duplicated a list item which the two show differently. To find out,
-  // undo the edit in `moved`: a duplicate makes the result larger than `now`.
+  // `then` is the merged value as the older client has shown it, and `now` as this release merges it. `moved` is `now`
+  // with the client's edit applied.
+  //
+  // If `then` and `now` have different contents for a list item that the client has edited, `moved` may have the item
+  // twice: once as in `now`, and once as edited. `isDoubling` detects that by applying the reverse edit to `moved`.
+  // That should give `now` again, but a duplicate is only changed back and not removed, so the result is larger.
   const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
   const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
   if (release !== "0.3" && moved !== written && isDoubling())

@@ -152,9 +152,11 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
   /**
-   * The versions that are concurrent with this write, and the clock of the writer's read. If such a version has stored
-   * a default that its client's schema added, `startAmong` infers that this writer was shown the same default. It is
-   * then not recorded as this writer's change.
+   * The versions that are concurrent with this write, and the clock of the writer's read. They are used to guess which
+   * fields of the written value are only defaults that the client's schema has added (`startAmong` in derived.ts).
+   * Clients of one application usually share a schema. So if a concurrent version has recorded a default for a field
+   * that this write adds too, this writer is assumed to have been shown the same default, and it is not recorded as
+   * this writer's change.
    */
   readonly beside?: { readonly versions: readonly Sibling[]; readonly seen: VersionVector } | undefined;
   /**

@@ -1,12 +1,13 @@
 /**
  * Decides what a write does to an open conflict. It resolves the conflict only if it says so, or if no conflicting
  * value is lost by that. Any other edit is applied to each conflicting value that it fits (I622, I906, decision 84).
- * With the rule `sum`, and the ancestor 100:
  *
- *     candidates   500 and 99, which is shown
- *     written 98   stays, between 499 and 98: the writer has sold one
- *     written 500  closed: it is the other candidate
- *     written 499  closed: it has the changes of both
+ * For example, a counter was 100. One writer has set it to 500, and another has subtracted 1, so 500 and 99 are in
+ * conflict. The next writer is shown 99.
+ *
+ * - If it writes 98, it has subtracted 1. That applies to both values, so the conflict stays open, between 499 and 98.
+ * - If it writes 500, it has chosen the other value, which resolves the conflict.
+ * - If it writes 499, its value has both changes, which also resolves the conflict.
  */
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
 import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
@@ -33,7 +34,7 @@ import type { OpenPath, RecordOptions } from "../types.js";
  * was read.
  */
 export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
-  /** Whether the write explicitly resolves this conflict. */
+  /** Tells for a given conflict (`question`) whether the write explicitly resolves it. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
   /**
    * Set only for a patch or a DynamoDB update. It tells whether the write's change at this path is relative, such as an
@@ -111,8 +112,9 @@ export function afterWrite(
   const isEdited = !sameJson(shown.value, next);
   const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
   const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
-  // A conflict can have only one value: two writers may each have changed a counter from 10 to 9, and the merge could
-  // not tell whether to add the changes up. To keep that conflict open, the value must be stored in two versions.
+  // It is possible for a conflict to have just one distinct value: two writers may each have changed a counter from 10
+  // to 9, and the merge could not tell whether to add the changes up. To keep such a conflict open, that value must be
+  // stored in two versions.
   const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
   const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
@@ -126,8 +128,9 @@ export function afterWrite(
     const isTuple = isJsonList(next) && isNewTuple(shown, next);
     return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
-  // If the write has edited one conflicting value, mark all as edited, so that each names this write as its last
-  // change. Otherwise a node or a client of release 0.3 would conclude that the edited value has replaced the others.
+  // If the write has edited one conflicting value, mark every conflicting value as edited, so that each names this
+  // write as its last change. Release 0.3 knows nothing of edits during a conflict. It would see one value from this
+  // write and others from writes that this writer had seen, and conclude that the edited value has replaced them.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
 }
 
@@ -157,8 +160,9 @@ function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Js
  * Applies a write to a conflict between lists without ids, or between texts, item by item. Returns the conflicting
  * values that remain, each with its provenance, and with the written value last.
  *
- * Returns undefined if the conflict has no such values. It also does if the written value is of another type, unless
- * the write leaves the conflict as it is.
+ * Returns undefined in two cases:
+ * - None of the conflicting values is such a list or a text.
+ * - The written value is neither, and the write changes that value or resolves the conflict.
  */
 function afterSequences(
   { rules }: Trail,
@@ -176,8 +180,9 @@ function afterSequences(
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
   const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
   const after = afterDispute(start, sequences.slice(0, -1), write);
-  // `afterDispute` returns new objects for the conflicting values that remain. To find which original each stands for,
-  // use its array `versions` as the key, because a copy shares that array with its original.
+  // `afterDispute` returns modified copies of the conflicting values that remain. Each conflicting value has its own
+  // array object in the field `versions`, which a copy shares with its original. So a map from that array to the copy
+  // tells what has become of each original.
   const stayed = new Map(
     [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
   );
@@ -185,8 +190,11 @@ function afterSequences(
 }
 
 /**
- * Whether writing `next` resolves the conflict, instead of editing the value that was shown. For example, it does if it
- * equals another conflicting value, or assigns a scalar. `next` must differ from the shown value.
+ * Whether the written value `next` resolves the conflict, instead of being an edit of the conflicting value that the
+ * writer was shown. `next` must differ from the shown value.
+ *
+ * For example, a value that equals another conflicting value is a choice of that one. And an assigned scalar resolves
+ * the conflict because it would overwrite each conflicting value alike, so that no difference is left.
  */
 function replaces(
   trail: Trail,
@@ -215,9 +223,13 @@ function replaces(
 }
 
 /**
- * Whether the list `next` is a new tuple of numbers, such as a point. Writing one is an assignment, which resolves the
- * conflict, whereas an edit of a series of numbers leaves it open. In case of doubt the result is false: if some
- * conflicting value has another length, or if the numbers may only have shifted by one position.
+ * Whether the list `next` replaces a tuple of numbers, such as a point. That is assumed if it has as many numbers as
+ * the conflicting value that the writer was shown, and is not that value shifted, as a list of the latest readings
+ * would be. Replacing a tuple is an assignment, which resolves the conflict, whereas any other edit of a list leaves it
+ * open.
+ *
+ * In case of doubt the result is false: if some conflicting value has another length, or if the numbers may only have
+ * shifted by one position.
  */
 function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
   const shown = candidates.at(-1) as MarkedCandidate;
@@ -251,7 +263,10 @@ function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRul
 /**
  * Selects the conflicting values to which a write is applied line by line, or element by element. Those are the texts
  * and the lists. The result is empty if the elements of all lists have unique ids, because such lists are edited by id.
- * The exception is a conflict that came out of a merge without ids, whose lists stay selected until it is resolved.
+ *
+ * There is one exception. If the lists were merged as sequences, for example because one version had an id twice, each
+ * result may have unique ids by chance. The conflict is still described by their provenances, so they are treated as
+ * sequences until it is resolved.
  */
 function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
   const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);

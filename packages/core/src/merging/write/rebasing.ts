@@ -39,9 +39,10 @@ export function rebased(
   if (!(isText ? typeof onto === "string" : isOfKind(onto, after))) return onto;
   const apart = takeApart([old, after, onto], rule);
   if (apart === undefined && !isJsonObject(after)) return rebasedSequence(old, after, onto as Json);
-  // Objects that cannot be split alike are attributes of a DynamoDB item with different types, such as `{ "N": "5" }`
-  // and `{ "S": "a" }`. An increment or an addition to a set does not apply to another type, so it leaves `onto`
-  // unchanged. An assignment replaces it.
+  // An edit from `before` to `after` is being applied to another value, `onto`. All three are objects, yet they cannot
+  // be compared member by member. That only happens with attributes of a DynamoDB item that have different types, such
+  // as `{ "N": "5" }` and `{ "S": "a" }`. An increment or an addition to a set does not apply to another type, so it
+  // leaves `onto` unchanged. An assignment replaces it.
   if (apart === undefined) return isCounted(trail) && takeApart([old, after], rule) !== undefined ? onto : after;
 
   const { shape } = apart;
@@ -49,8 +50,9 @@ export function rebased(
   const oldKeys = [...was.keys()];
   const ownKeys = [...is.keys()];
   const otherKeys = [...other.keys()];
-  // Merge the order of the members or elements. Those that the edit has moved or added go where the edited value has
-  // them. All others keep the order that they have in `onto`.
+  // An edit from `before` to `after` is being applied to another object or list, `onto`. Work out the order of the
+  // result's members or elements. Those that the edit has moved or added go where `after` has them. All others keep the
+  // order that they have in `onto`.
   const staying = new Set(unmoved(oldKeys, ownKeys));
   const keys = interleaved([otherKeys.filter((key) => staying.has(key) || !was.has(key) || !is.has(key)), ownKeys]);
   const parts = keys.flatMap((key) => {

@@ -47,12 +47,13 @@ type Written = Pick<MergeVersion, "value" | "contentType">;
 type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
 
 /**
- * Tells the recorder what the version that it records does with a conflict. The result is one of these:
- * - the conflicting value that this version stores again, to keep the conflict open;
- * - a `Decided`, if this version resolves the conflict;
- * - `left`, if another version of the same write resolves it.
+ * A write that leaves conflicts open stores several versions, one for each conflicting value. A `Recorder` makes the
+ * change record of one of them, and calls this function at each conflict to learn what that version does with it:
+ * - It returns a conflicting value if the version stores that value again, to keep the conflict open.
+ * - It returns a `Decided` if the version resolves the conflict.
+ * - It returns `left` if another of the write's versions resolves it.
  *
- * `next` is this version's value at the conflict, and `draft` the merged value from before the write.
+ * `next` is the version's value at the conflict, and `draft` the merged value from before the write.
  */
 export type Carrying = (
   trail: Trail,
@@ -124,9 +125,9 @@ export class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    // A long old value is stored as an encrypted diff against the new one (a delta), which later writes of the path
-    // keep up to date. The order of a list is excluded. Its value, the list of ids, also changes when elements are
-    // added or removed, and the delta would not be updated then.
+    // A long old value is stored as an encrypted diff against the new one (a delta), which each later write of the path
+    // keeps up to date. The entry for a list's order gets no delta. Its value, the list of ids, also changes when
+    // elements are added or removed. But such writes do not touch that entry, so its delta would no longer fit.
     const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
     const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
@@ -138,16 +139,17 @@ export class Recorder {
       earlier.push(deltas?.bridged(older) ?? older);
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
-    // Replacing an object normally counts as possibly removing any of its fields. A write that resolves a conflict, and
-    // keeps every field of every conflicting value, has removed nothing. Recording that keeps it from conflicting with
-    // a field that another writer adds concurrently.
+    // Replacing an object normally counts as possibly removing any of its fields, and so conflicts with a field that
+    // another writer adds concurrently. But a write that resolves a conflict, and keeps every field of every
+    // conflicting value, has removed nothing. Such a write is not listed in `removals`, which avoids that needless
+    // conflict.
     const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
     const tally =
       (isAbsent ? undefined : assignedBy(trail, this.options)) ??
       (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined) ??
       // A write that resolves a counter's conflict records the increments that were made during the conflict, and that
-      // its writer has seen. A merge can then add the increments that it has missed.
+      // its writer has seen. A later merge can then tell which increments the writer had not seen, and add only those.
       (question?.totals.length && amountIn(next, rule) !== undefined
         ? { base: OWN, totals: question.totals }
         : undefined);
@@ -171,8 +173,9 @@ export class Recorder {
       provenance: withName(provenance, this.options.receipt),
     });
     const counting = kept === ABSENT && tally === undefined ? withCounters(trail, node, next, this.options) : node;
-    // A list that replaces `null` also counts as newly created, because programs write `list ??= []` where `null` means
-    // that there is no list yet.
+    // The lists in a value get provenances for concurrent creations to be joined, if the path was absent before (see
+    // `withLists`). The same is done if the old value was `null`, because programs write `list ??= []` where `null`
+    // means that there is no list yet.
     const isCreation = !isOpen && !old.isWhole && (old.value ?? null) === null;
     return isCreation ? withLists(trail, counting, next, old.marks, this.options) : counting;
   }
@@ -236,8 +239,9 @@ export class Recorder {
     const keep = (part: Json): KeptValue => {
       const delta = deltas?.seal(part, marks, point, charsMax);
       if (!isReadable) return delta ?? seal(part, salt, trail.hashing, point, charsMax);
-      // This earlier value may stay readable. Store it as plain JSON, which all releases can read, unless its diff
-      // against the new value (`delta`) is much smaller.
+      // This earlier value need not be hidden (sealed), because it is a counter, cannot be a secret, or the bucket is
+      // set to keep values. Store it as plain JSON, which all releases can read, unless its diff against the new value
+      // (`delta`) is much smaller.
       const json = printJson(part);
       return delta?.share && delta.share.length < json.length / 2 ? delta : { kind: "plain", json };
     };
@@ -259,12 +263,16 @@ export class Recorder {
  * What to record as a path's earlier value when a write resolves a conflict there. Normally it is the marker `open`,
  * which says that the path was in conflict.
  *
- * A later merge draws a conclusion from that marker: a concurrent version without a change record has read the same
- * conflict, so its value there is a resolution too, and counts as a change. For a conflict of the kind `unknown` (it
- * was not known which version had changed the path), that would be wrong. The other writer may have read more versions,
- * and merged them without a conflict. So nothing is recorded then.
+ * A later merge uses that marker if a concurrent version has no change record. If that version's clock shows that it
+ * has seen the conflicting writes, its writer must have met the same conflict. Its value at the path is then a
+ * resolution too, and counts as a change.
  *
- * A counter gets `open` in any case, because `summed` needs it to recognize two resolutions with the same number.
+ * That conclusion is wrong for a conflict of the kind `unknown`, where it was only not known which version had changed
+ * the path. The other writer may have read more versions, and merged them without a conflict. So nothing is recorded
+ * then.
+ *
+ * A counter gets `open` in any case. The merge of counters needs it to recognize that two writers have resolved the
+ * conflict with the same number.
  */
 function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
   return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };

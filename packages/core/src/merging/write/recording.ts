@@ -3,8 +3,9 @@
  * merged record if there were several. recorder.ts adds an entry for each path that differs, and record/fitting.ts
  * encodes the result within its limit.
  *
- *     read      { "status": "new",  "total": 30 }   "" marks A1
- *     written   { "status": "paid", "total": 30 }   "" marks A1; /status marks this write, earlier "new" since A1
+ * For example, the write with the dot A1 has created `{ "status": "new", "total": 30 }`, so its record has one entry,
+ * which says that A1 has set the whole value. The next write changes the status to "paid". Its record keeps that entry,
+ * and adds one for `/status`: changed by this write, and before that "new", as set by A1.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { EXPIRES_ALONE } from "../../versions/creation-stamp.js";
@@ -135,8 +136,9 @@ function changedRecord(
   let base: Cursor | undefined;
   if (versions.length === 0) {
     // The writer has read no value, and has started from a default (`initial`), so the write is recorded as an edit of
-    // that. No write has stored the default, so its marks are empty, and every concurrent version counts as having seen
-    // it. If the writer has read tombstones, the default gets their dots instead.
+    // that. No write has stored the default, so its marks are empty. Every clock covers empty marks, so every
+    // concurrent version counts as having seen the default. If the writer has read tombstones, the default only applies
+    // since those deletes, and gets their dots as its marks.
     const since = unionOf(read.map(({ dot }) => [dot]));
     base = Cursor.root(options.initial, leafOf(boundOf(since, since, OWN_STAMP)));
   } else if (only === undefined) {

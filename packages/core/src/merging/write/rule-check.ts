@@ -9,8 +9,9 @@ import { unappliedRules } from "../values/unapplied-rules.js";
 type Written = Pick<MergeVersion, "value" | "contentType">;
 
 /**
- * How many bytes of values may be checked for each bucket, per millisecond. A check parses the value, and at this rate
- * that takes a few thousandths of a CPU.
+ * Written values are checked for merge rules of their bucket that cannot apply to them, such as `sum` for a string.
+ * This is how many bytes of values may be checked for each bucket, per millisecond. A check parses the value, and at
+ * this rate that takes a few thousandths of a CPU.
  */
 const BYTES_PER_MS = 16;
 /**
@@ -18,7 +19,10 @@ const BYTES_PER_MS = 16;
  * each size, for the fixed cost of a check.
  */
 const OVERHEAD_BYTES = 1_024;
-/** For how long an idle bucket can save up its unused budget for checks. This amounts to 256 KiB. */
+/**
+ * Checking written values against a bucket's merge rules is limited to `BYTES_PER_MS` bytes per millisecond. An idle
+ * bucket can save up that allowance for this long, which permits a burst of 256 KiB.
+ */
 const SAVED_MS = 16_384;
 
 export interface RuleWarning {
@@ -35,8 +39,9 @@ const NONE: readonly RuleWarning[] = [];
 
 export class RuleCheck {
   /**
-   * The rate limit for each bucket, as the time up to which past checks have used its budget. A value is checked only
-   * if that time is not in the future. Only buckets with merge rules have an entry.
+   * Limits how often written values are checked against their bucket's merge rules. Each check moves the bucket's time
+   * in this map forward, in proportion to the value's size. A value is checked only if that time is not in the future.
+   * Only buckets with merge rules have an entry.
    */
   readonly #spentUntilMs = new Map<string, number>();
   readonly #reported = new Set<string>();
@@ -48,8 +53,9 @@ export class RuleCheck {
   ) {}
 
   /**
-   * Returns a warning for each of the bucket's merge rules that cannot apply to the written value. If the bucket has
-   * used up its budget for checks, the result is empty, and `written` is not called.
+   * Returns a warning for each of the bucket's merge rules that cannot apply to the written value. To save CPU, only a
+   * limited number of bytes per second is checked for each bucket. Above that rate the result is empty, and `written`
+   * is not called.
    */
   warnings(bucket: string, settings: MergeSettings, written: () => Written | undefined): readonly RuleWarning[] {
     const { merge } = settings;
@@ -59,7 +65,8 @@ export class RuleCheck {
     const version = spentMs > nowMs ? undefined : written();
     // A write that only changes the expiry has no value to check.
     if (version === undefined || version.value.length === 0) return NONE;
-    // Cap the cost, so that one large value does not prevent all checks for several minutes.
+    // After this value is checked against the merge rules, the rate limit skips the bucket's next values for a time in
+    // proportion to its size. Cap that time, which could be many minutes for one large value.
     const costMs = Math.min((version.value.length + OVERHEAD_BYTES) / BYTES_PER_MS, 2 * SAVED_MS);
     this.#spentUntilMs.set(bucket, spentMs + costMs);
     const reasons = this.#reasons(merge, settings.conflicts === "lww", version);

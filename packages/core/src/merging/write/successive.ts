@@ -1,12 +1,18 @@
 /**
- * Two saves with the context of the same read look concurrent. This file tells whether they are rather one form that
- * was saved twice, in which case the later save should replace the earlier (I629).
+ * A user may open a form, and submit it twice without reloading. Both puts (*saves*) then have the context of the same
+ * read, so they look concurrent, like the edits of two users. This file guesses from the values which of the two has
+ * happened. If it is one form, the later save should replace the earlier (I629).
  *
- *     read             earlier save     later save
- *     { n: 10 }        { n: 9 }         { n: 8 }         replaces it, if /n is a counter: 8, and not 7
- *     { a: "off" }     { a: "on" }      { a: "off" }     replaces it: the user has undone the change
- *     { a: 1, b: 1 }   { a: 2, b: 1 }   { a: 1, b: 2 }   separate edits, which are merged
- *     { a: 1 }         { a: 2 }         { a: 3 }         separate edits, which conflict
+ * ```
+ * read             earlier save     later save
+ * { n: 10 }        { n: 9 }         { n: 8 }         replaces it, if /n is a counter: 8, and not 7
+ * { a: "off" }     { a: "on" }      { a: "off" }     replaces it: the user has undone the change
+ * { a: 1, b: 1 }   { a: 2, b: 1 }   { a: 1, b: 2 }   separate edits, which are merged
+ * { a: 1 }         { a: 2 }         { a: 3 }         separate edits, which conflict
+ * ```
+ *
+ * In the second row, the later save would be pointless unless it was meant to undo the earlier. In the last row,
+ * nothing suggests a single user, so both values are kept.
  */
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { RulesAt, takesNewest, type MergeRules, type PathRule } from "../values/rules.js";
@@ -14,15 +20,19 @@ import { isTupleChange } from "../sequences/tuples.js";
 import { contentsOf, sequenceKind, type Content } from "../sequences/sequence.js";
 import { inSameOrder, isKeyed, stepTo, takeApart } from "../values/shapes.js";
 
-/** The value that was read, and the values of two successive saves that both have the context of that read. */
+/**
+ * The value that a read returned, and the values of two successive puts (saves) that both have the context of that
+ * read. They may come from one user who has submitted a form twice, or from two users.
+ */
 export type SavedValues = readonly [read: Json | undefined, earlier: Json | undefined, later: Json | undefined];
 
 /**
- * How the two saves differ from the read at one path:
- * - `added`: only the later save has changed it.
- * - `undone`: only the earlier save has changed it.
- * - `continued`: both have changed a counter, or the later save has continued the earlier one's edit of a list or a
- *   text.
+ * Two puts (saves) have the context of the same read, and may be one user submitting a form twice. This says how their
+ * values differ at one path from the value that was read:
+ * - `added`: only the later put has changed it.
+ * - `undone`: only the earlier put has changed it.
+ * - `continued`: both have changed a counter, or the later put's list or text looks like a further edit of the earlier
+ *   put's, for example with the same new line and one more.
  * - `repeated`: both have written the same value.
  * - `advanced`: the later value naturally follows the earlier, as a timestamp does, or wins by the path's rule.
  * - `rivals`: they have written unrelated values.
@@ -30,8 +40,9 @@ export type SavedValues = readonly [read: Json | undefined, earlier: Json | unde
 type Finding = "added" | "undone" | "continued" | "repeated" | "advanced" | "rivals";
 
 /**
- * For one list element or line: how many more copies of it the earlier save (`first`) and the later save (`second`)
- * have than the value that was read. A negative number means that it was removed.
+ * Compares two puts that have the context of the same read, for one list element or line: how many more copies of it
+ * the earlier put (`first`) and the later put (`second`) have than the value that was read. A negative number means
+ * that it was removed.
  */
 interface Change {
   readonly key: string;
@@ -40,21 +51,26 @@ interface Change {
 }
 
 /**
- * At most this many changed lines of each save are considered, because each is compared with each of the other save.
+ * To tell whether two puts of a text come from one user who is still typing, each new line of one is compared with each
+ * new line of the other. At most this many lines of each put are considered.
  */
 const LINES_MAX = 100;
 
 /**
- * Whether the later save should replace the earlier. If not, they are merged like any concurrent writes. That is also
- * the answer in case of doubt: the saves may come from two users, and replacing one would lose a change.
+ * Two puts have the context of the same read, so they count as concurrent. This tells whether they are rather one user
+ * submitting a form twice, so that the later put should replace the earlier. The evidence is that the later put repeats
+ * or extends the earlier one's changes, or only undoes them.
+ *
+ * If the result is false, the puts are merged like any concurrent writes. That is also the result in case of doubt:
+ * they may come from two users, and replacing one would lose a change.
  */
 export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
   if (found.has("undone")) return !found.has("added") && !found.has("rivals");
-  // The later save replaces the earlier if it continues its edit, or if it repeats its changes and contradicts none.
-  // Two saves with the same change would also merge correctly. But they would remain siblings, and a third save could
-  // then replace only one of them.
+  // The later put replaces the earlier if it has edited the same counter, list or text further, or if it repeats a
+  // change of the earlier and contradicts none. Two puts with the same change would also merge correctly. But they
+  // would remain siblings, and if the user submits the form a third time, that put could replace only one of them.
   return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
 }
 
@@ -98,9 +114,10 @@ function findingIfBothChanged([read, earlier, later]: SavedValues, rule: PathRul
 }
 
 /**
- * Two saves of a list or a text were made with the context of the same `read`. This tells whether the later is a
- * further edit by the same user, and should replace the earlier. It is if they share a change, and only one of them has
- * further changes.
+ * Two puts of a list or a text have the context of the same `read`. This tells whether the later is a further edit by
+ * the same user, and should replace the earlier. That is assumed if they share a change, and the changes of one put,
+ * the earlier or the later, include all those of the other. If each has changes of its own, they may come from two
+ * users.
  *
  * For a text it is also enough that both have the same new line, or that a new line of one is a new line of the other
  * with more characters. A merge would otherwise keep both states of a line that is being typed.
@@ -118,9 +135,10 @@ function continuesSequence(read: Content[], earlier: Content[], later: Content[]
   const undone = changes.filter(({ first, second }) => first * (first - second) > 0);
   const added = changes.filter(({ first, second }) => second * (second - first) > 0);
   const isNew = ({ first, second }: Change): boolean => first + second > 0;
-  // A change that both saves have made suggests that they come from one user. But if they have only removed the same
-  // item, and either has also inserted something, that is no evidence: one user may have replaced the item that another
-  // has removed.
+  // The later of two puts with the same context may replace the earlier only if both come from one user. A change that
+  // both have made suggests that, because a form that is submitted again still has its earlier changes. But if they
+  // have only removed the same item, and either has also inserted something, that is no evidence: one user may have
+  // replaced the item that another has removed.
   const isShared = shared.some(isNew) || (shared.length > 0 && ![...undone, ...added].some(isNew));
   if (isShared && (undone.length === 0) !== (added.length === 0)) return true;
   if (!isText) return false;
@@ -138,7 +156,10 @@ function isTypedOn(one: string, other: string): boolean {
   return same > 0 && long.endsWith(short.slice(same));
 }
 
-/** Whether the value looks like a timestamp. A field such as `updatedAt` differs between any two saves. */
+/**
+ * Whether the value looks like a timestamp. A field such as `updatedAt` differs even if one user submits a form twice,
+ * so such a difference must not count as a sign that two puts come from different users.
+ */
 function isTime(value: Json | undefined): boolean {
   return typeof value === "number" ? value > 1e9 : /^\d{4}-\d\d-\d\d[T ]\d/.test(value as string);
 }

@@ -33,9 +33,10 @@ export interface FunctionInput<Argument> {
   readonly attempt: "first" | "retry" | "done";
   readonly seen?: Seen | undefined;
   /**
-   * Set if the key has no value any more, and the bucket has no TTL: the versions that the caller had read, and has
-   * sent with its request. If the value has expired since that read, the edited value gets the same TTL as they had
-   * (kept-expiry.ts).
+   * The versions that the caller had read, and has sent with its request. They are set only if the key has no value any
+   * more, for example because it has expired since that read, and if the bucket has no TTL. The value that the caller
+   * writes back would then never expire, so it gets the TTL that these versions had (kept-expiry.ts). In a bucket with
+   * a TTL, that one applies.
    */
   readonly gone?: readonly Sibling[] | undefined;
   /**
@@ -51,8 +52,10 @@ export interface FunctionInput<Argument> {
   readonly operation: Operation | undefined;
   /**
    * The ID that is stored with each increment that this call makes, so that a merge counts the increment once even if a
-   * retry has applied it again. `settled` covers the earlier writes that can have no such duplicate any more, so that
-   * their IDs may be dropped. See {@link countingOf}.
+   * retry has applied it again. See {@link countingOf}.
+   *
+   * The next field, `settled`, is a clock of the key's writes that all its owners have. Any owner would recognize a
+   * retry of such a write and not apply it again, so the IDs of their increments may be dropped.
    */
   readonly receipt: Uint8Array | undefined;
   readonly settled: VersionVector | undefined;
@@ -95,7 +98,8 @@ export interface NewVersion {
   readonly changes?: Uint8Array | undefined;
   /**
    * Set if an import or an undo has copied this version. Its change record is stored even if the bucket has turned
-   * records off, because a merge needs it in place of the original's clock.
+   * records off. Copies are new writes with new dots, so without their records a merge could not find the common
+   * ancestor of several copied siblings, and would not merge them as it did the originals.
    */
   readonly isCopy?: boolean | undefined;
   readonly writer?: string | undefined;
@@ -121,7 +125,9 @@ export interface Made {
   readonly result?: Uint8Array | undefined;
   /**
    * Set to have the function run a second time, once these versions are written and have their dots. A call may ask for
-   * that only once.
+   * that only once. For example, a DynamoDB update may edit a merged value that no single version has. The first run
+   * stores that value, so that concurrent edits have it as their common ancestor, and the second run applies the
+   * update.
    */
   readonly isPreparation?: boolean;
   /**

@@ -104,7 +104,7 @@ export class Access implements AccessControl, TokenAdmin {
     facts.publish(requiredKey, YES, (error) => done(error === undefined));
   }
 
-  // ── Clients ──
+  // ── Authenticating clients ──
 
   identify({ token, certificate }: Credential): Caller | undefined {
     if (!this.#isRequired) return everyone;
@@ -132,8 +132,9 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   /**
-   * Derives the key with which applications sign this token's grants. It depends on the members' key, which is in no
-   * backup. The token's hash alone would not be enough, because backups contain it (I1026).
+   * Derives the key with which applications sign this token's grants. The inputs are the token's hash, and the secret
+   * key that all members share to authenticate each other. Backups contain the hash but not that secret, so someone who
+   * gets hold of a backup cannot derive the key and forge grants (I1026).
    */
   grantKeyOf({ id, hash }: Pick<TokenRecord, "id" | "hash">): string | undefined {
     const { hmac, memberKey } = this.#options;
@@ -164,9 +165,10 @@ export class Access implements AccessControl, TokenAdmin {
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
     const record = this.#records.get(id);
     if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
-    // The DynamoDB API, which calls this method, checks permissions by a table's name. So this caller does not get the
-    // mapping from a bucket to the table whose items it holds: it would mistake a table that is named like another
-    // table's bucket for that other table.
+    // A token lists DynamoDB tables by their names. A `TokenHolder` normally gets a mapping from buckets to tables, so
+    // that permission on a table also applies to the bucket with its items. The one returned here gets none, because
+    // the DynamoDB API, which calls this method, passes table names where others pass bucket names. If a table were
+    // named like the bucket of another table, the mapping would check the permissions on that other table instead.
     return { caller: new TokenHolder(this, record), record };
   }
 
@@ -180,7 +182,7 @@ export class Access implements AccessControl, TokenAdmin {
     this.#audit.write("warn", "audit: refused", about);
   }
 
-  // ── Members ──
+  // ── Authenticating members ──
 
   /**
    * Authenticates the greeting of an incoming connection. Returns why it is refused, or undefined if it is accepted. A
@@ -224,8 +226,8 @@ export class Access implements AccessControl, TokenAdmin {
     const isFree = record?.usedBy === 0 || record?.usedBy === instance || record?.name === ANY_MEMBER;
     if (isFor && isFree && this.#isUsable(record)) return undefined;
     this.denied({ door: "peer", name, role: "joiner", why: "no valid join token" });
-    // The refusal is not final if the token is unknown, because a token that was just created may not have reached this
-    // member yet.
+    // Refuse the joining node. If this member does not know its token, the refusal is not final, so that the node asks
+    // again: a token that was just created may not have reached this member yet.
     const why = `the token does not admit ${name}: it is unknown, used, expired, or for another name; ${how}`;
     return { why, isFinal: record !== undefined };
   }
@@ -236,7 +238,7 @@ export class Access implements AccessControl, TokenAdmin {
     this.#publish({ ...record, usedBy: instance }, done);
   }
 
-  // ── Administrators ──
+  // ── Listing, creating and revoking tokens ──
 
   tokens(): readonly TokenRecord[] {
     const usable = [...this.#records.values()].filter((record) => this.#isUsable(record) && record.usedBy === 0);
@@ -335,17 +337,20 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   /**
-   * Handles a fact about access that a member has published or withdrawn. A member withdraws facts if it was started
-   * from an old copy of its data directory. Knowledge must not be lost that way, above all a revocation. So if no
-   * member publishes the known record any more, this member does (I80).
+   * Handles a fact about access, such as a token or its revocation, that a member has published or withdrawn.
+   *
+   * A member that was started from an old copy of its data directory no longer has the facts that it published after
+   * the copy was made, so gossip withdraws them. A revoked token must not become valid again that way. So if no member
+   * publishes what this member knows about the token any more, this member publishes it itself (I80).
    */
   #heard(key: string, value: Uint8Array | undefined): void {
     const { facts, primitives } = this.#options;
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
     const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
-    // Check whether any member still publishes this fact. Gossiped facts that this member has not stored yet count too,
-    // because their authors have them on disk.
+    // `known` is all that this member has learned about the token, or that credentials are required. Unless some member
+    // publishes exactly that, it could be lost at a restart, so publish it here. Gossiped facts that this member has
+    // not stored yet count too, because their authors have them on disk.
     const published = facts.gossip.entriesWithPrefix(key);
     if (known === undefined || published.some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});

@@ -1,6 +1,7 @@
 /**
- * Resolves which bucket a request is about if it names none, and the caller's permissions cover a single name that may
- * be either a bucket's or a DynamoDB table's.
+ * Some requests, such as listing conflicts, may leave out the bucket. If the caller has permissions on only one name,
+ * the request is then about that name. But the name may be either a bucket's or a DynamoDB table's, and this file
+ * decides which.
  */
 import type { Scope } from "../../access/rights.js";
 import { ok } from "../../base/failure.js";
@@ -8,9 +9,10 @@ import { conflictsIfKnown } from "../../quorum/partial-lists.js";
 import type { ConflictQuery, ConflictViews, NodeApi, Reply } from "../api/api.js";
 
 /**
- * Replies with the bucket that a request's scope means, or with undefined for all buckets. If the name could be a
- * bucket or a table, an existing bucket with that name wins, as on the command line. Otherwise the table's bucket is
- * meant.
+ * Replies with the bucket that a request is about, or with undefined for all buckets. Normally that is `bucket`, which
+ * comes from the request or from the caller's permissions. `tableBucket` is set if a DynamoDB table has the same name
+ * as `bucket`, and is the bucket with that table's items. If a bucket called `bucket` exists, it wins, as on the
+ * command line. Otherwise the table's bucket is meant.
  */
 export function findBucketMeant(
   api: Pick<NodeApi, "listBuckets">,

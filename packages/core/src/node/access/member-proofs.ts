@@ -32,9 +32,15 @@ export class MemberProofs {
   }
 
   /**
-   * Adds a challenge, or the old form of proof, to this member's `greeting`. `to` is the address to which this member
-   * is opening a connection, or the other side's greeting if this member has accepted it. A greeting to a client or
-   * joining node is returned unchanged.
+   * Adds to this member's `greeting` what is needed to authenticate a connection between members. Each side must prove
+   * that it has the cluster's shared key.
+   *
+   * If this member opens the connection, and the other side supports it, the greeting gets a challenge: random bytes
+   * that the other side's proof must cover. Otherwise it gets this member's proof in the form of older releases, which
+   * is the same on every connection.
+   *
+   * `to` is the address to which this member is opening a connection, or the other side's greeting if this member has
+   * accepted it. A greeting to a client or joining node is returned unchanged.
    */
   greet(greeting: Hello, to: Address | Hello): Hello {
     const { primitives, key, access } = this.#options;
@@ -45,12 +51,13 @@ export class MemberProofs {
   }
 
   /**
-   * Builds this member's response to the greeting `to`, with a challenge for its sender. Returns undefined if the
-   * sender does not support challenges.
+   * Builds this member's response to `to`, the greeting of a member that has opened a connection to it (the opener).
+   * The response has a challenge: random bytes that the opener must include in its proof that it has the cluster's
+   * shared key. Returns undefined if the opener does not support challenges.
    *
-   * The response normally contains this member's own proof too. It does not if the sender dialled another member's
-   * address. A process at that address could have relayed the greeting here, in order to use the proof and to act in
-   * the sender's name.
+   * The response normally contains this member's own proof too. It does not if the opener meant to connect to a third
+   * member's address. An attacker at that address could have relayed the greeting here, in order to get a valid proof
+   * and pass it back to the opener.
    */
   challenge(greeting: Hello, to: Hello): Hello | undefined {
     const { primitives, key, access } = this.#options;
@@ -62,8 +69,9 @@ export class MemberProofs {
   }
 
   /**
-   * Computes the proof of a member that has opened a connection with the greeting `own`, and has received the challenge
-   * in `answer`.
+   * Computes this member's proof that it has the cluster's shared key, on a connection that it has opened with the
+   * greeting `own`. `answer` is the other side's greeting. The proof covers the random challenges in both, so it is
+   * valid only on this connection.
    */
   prove(own: Hello, answer: Hello): Proof {
     const { primitives, key } = this.#options;
@@ -71,8 +79,9 @@ export class MemberProofs {
   }
 
   /**
-   * Whether the member that opened a connection has given a valid proof. `own` is this member's greeting with the
-   * challenge, or undefined if none was sent, in which case the old form of proof is checked.
+   * Whether the member that opened a connection has proved that it has the cluster's shared key. `own` is this member's
+   * greeting with its random challenge. It is undefined if none was sent, in which case the fixed proof of older
+   * releases is checked.
    */
   isProvenOpener(opener: Hello, own: Hello | undefined): boolean {
     if (own === undefined) return this.#isProvenAsOld(opener);
@@ -82,8 +91,8 @@ export class MemberProofs {
   }
 
   /**
-   * Whether the member that accepted a connection has given a valid proof in its greeting. `own` is the greeting with
-   * which this member opened the connection.
+   * Whether the member that accepted a connection has proved in its greeting that it has the cluster's shared key.
+   * `own` is the greeting with which this member opened the connection.
    */
   isProvenAcceptor(acceptor: Hello, own: Hello | undefined): boolean {
     if (acceptor.challenge === undefined || own === undefined)
@@ -111,8 +120,9 @@ export class MemberProofs {
   }
 
   /**
-   * Whether every member that may be at this address supports challenges. If no member has published the address, any
-   * member could be there, so all of them must.
+   * Whether every member that may be at this address supports authentication by a random challenge for each connection,
+   * instead of only the fixed proof of older releases. If no member has published the address, any member could be
+   * there, so all of them must.
    */
   #areAbleAt(to: Address): boolean {
     const all = this.#options.access.members();

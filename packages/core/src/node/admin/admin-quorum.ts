@@ -118,9 +118,10 @@ interface Partner {
   served: number;
   failed: number;
   /**
-   * The number of the latest wait for a majority (`Wait`) for which the other member has sent its facts, whether or not
-   * this node has them on disk yet. `unstored` is that of the latest wait for which this node's disk had no room for
-   * those facts.
+   * Each time that this node waits for a majority to exchange facts with it, that wait gets the next number (`Wait`).
+   * `answered` is the number of the latest wait for which the member that this object describes has sent its facts,
+   * whether or not this node has them on disk yet. `unstored` is that of the latest wait for which this node's disk had
+   * no room for those facts.
    */
   answered: number;
   unstored: number;
@@ -164,8 +165,9 @@ export class AdminQuorum {
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
-    // An urgent change is made even without a majority, but not if the majority was missed because this member's own
-    // disk is full or hangs. The change would only wait for that disk, while another member can make it at once.
+    // A change with `isUrgent`, such as the revocation of a token, is made even without a majority. But not if the
+    // majority was missed because this member's own disk is full or hangs. The change would only wait for that disk,
+    // while another member can make it at once.
     if (!isMet && (!isUrgent || before.ownProblem !== undefined))
       return this.lateRefusal(rules.requester) ?? notMet(before, "none");
 
@@ -206,7 +208,7 @@ export class AdminQuorum {
   }
 
   /**
-   * Exchanges facts with a majority of the members, as before a change. On success, this member knows every
+   * Exchanges facts with a majority of the members, without making any change. On success, this member knows every
    * administrative change that was acknowledged before the call.
    */
   *hearMajority(): Task<Outcome<true>> {
@@ -222,8 +224,9 @@ export class AdminQuorum {
     const { membership, releases } = this.#options;
     const earlier = (): string[] =>
       membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
-    // Some members seem to run an older release. Exchange facts with all members before refusing, because this node may
-    // not have heard yet which release a newly joined or newly upgraded member runs.
+    // If some members seem to run an older release, the feature `novelty` must be refused. But exchange facts with all
+    // members first, because this node may not have heard yet which release a newly joined or newly upgraded member
+    // runs.
     if (earlier().length > 0) yield* this.reachAll();
     if (earlier().length === 0) return undefined;
     const detail = `${novelty} need every member to run release 0.4 or later; upgrade ${earlier().join(", ")}`;
@@ -239,8 +242,10 @@ export class AdminQuorum {
   }
 
   /**
-   * Exchanges facts until a majority of the members selected by `counts` is in sync with this one, or that has failed.
-   * It then waits a little longer for the members selected by `awaits`. `what` describes the wait to operators.
+   * Exchanges facts until a majority of the members selected by `counts` is in sync with this one: each has this
+   * member's facts on disk, and this member has theirs. It then waits a little longer for the members selected by
+   * `awaits`. It gives up if no majority is reached in time, and the result then has too few members. `what` describes
+   * the wait to operators.
    */
   #hear(what: string, counts: Wait["counts"], awaits: Wait["awaits"]): Task<Tally> {
     return waitFor(what, (done) => {
@@ -296,9 +301,10 @@ export class AdminQuorum {
       const acks = yield* this.#gossipOnce(name, partner);
       partner.failed = acks === undefined ? this.#last : 0;
       if (acks === undefined) return this.#decide();
-      // The member's gossip responses include digests, which say how many of this node's facts it has. Use only the
-      // first such digest. A later one may include facts that arrived after the member's fsync, and so are not on its
-      // disk.
+      // The member's gossip responses include digests, which say how many of this node's facts it has in memory.
+      // `#gossipOnce` sends the first gossip message, and right behind it a request (`facts-kept`) that the member
+      // confirms once its facts are on disk. So the facts in the first digest are covered by that confirmation. A later
+      // digest may include facts that arrived after the request, and is therefore ignored.
       const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
       const last = acks.at(-1);
       if (known !== undefined && !isAhead(own, known) && last !== undefined && isWhole(last)) break;

@@ -28,15 +28,15 @@ export interface ApiReportsOptions extends Members {
 }
 
 /**
- * A member is asked for a report by its name (its `topic`). The report named by this prefix followed by a bucket's name
- * says how much of each of that bucket's secondary indexes the member has built.
+ * Members can ask each other for small JSON status reports. A string, the `topic`, says which report is wanted. This
+ * prefix followed by a bucket's name asks how much of each of that bucket's secondary indexes the member has built.
  */
 export const INDEXES_TOPIC = "indexes/";
 
 /**
- * A member is asked for a report by its name (its `topic`). The report named by this prefix followed by a bucket's name
- * says whether the member has tombstones or expired values in that bucket. It is null while the member is still
- * counting its keys after a start.
+ * Members can ask each other for small JSON status reports. A string, the `topic`, says which report is wanted. This
+ * prefix followed by a bucket's name asks whether the member has tombstones or expired values in that bucket. The
+ * report is null while the member is still counting its keys after a start.
  */
 export const DEAD_TOPIC = "dead/";
 
@@ -52,13 +52,17 @@ export class ApiReports implements Reports {
     this.#options = options;
   }
 
-  /** This member's own report; empty if it has none on this topic. */
+  /**
+   * The response to a member that asks for one of this member's JSON status reports. `topic` is the report's name, such
+   * as that of the list of background jobs. The JSON is empty if there is no such report.
+   */
   own(topic: string): Message {
     return { kind: "report-said", json: this.#jsonOf(topic) ?? "" };
   }
 
   /**
-   * This member's report on a topic, as JSON. The node serves some topics itself, and passes all others to `source`.
+   * This member's status report with the name `topic`, as JSON. The node produces some reports itself, such as the list
+   * of its background jobs. For any other name it calls `source`, a function that the HTTP server has set.
    */
   #jsonOf(topic: string): string | undefined {
     const { jobs, order, journal, linkedWithDead, hasDead } = this.#options;

@@ -62,8 +62,9 @@ export class BucketAdmin {
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), altered);
     if (refusal === undefined) return yield* this.apply(bucket, edit, requester);
     if (parts?.merge === undefined || parts.mode === "patch") return refusal;
-    // A link forbids the change, because the bucket takes its merge rules from the other site. So ignore the merge
-    // rules that the client program has declared, and apply the rest of the change: each site may have its own indexes.
+    // An application declares its merge rules and indexes in its code, and its client adds them to the bucket. Here a
+    // link forbids that, because the bucket takes its merge rules from the other site. Refusing the whole request would
+    // also refuse the indexes, which each site may choose for itself. So leave out the merge rules, and apply the rest.
     return yield* this.#set(bucket, { ...edit, parts: { ...parts, merge: undefined } }, requester);
   }
 
@@ -113,9 +114,10 @@ export class BucketAdmin {
     if (gained === "") return undefined;
     const has = yield* hasKeys(lister, bucket, EMPTY_CHECK_MS);
     if (has.ok && !has.value) return undefined;
-    // The bucket has keys, or the check for keys has failed. Before refusing, exchange facts with all members, because
-    // another member may have made the same change meanwhile. That would explain a failed check: a member that knows
-    // the bucket to be strongly consistent or ordered no longer lists it as a plain bucket.
+    // The bucket has keys, or the check for keys has failed, so it must not be made strongly consistent or ordered. But
+    // another member may have done exactly that meanwhile, in which case the request can succeed. So exchange facts
+    // with all members before refusing it. That would also explain a failed check: a member that knows the bucket to be
+    // strongly consistent or ordered no longer lists it as a plain bucket.
     yield* quorum.reachAll();
     if (kindGained(buckets.config(bucket), change) === "") return undefined;
     const detail = `only an empty bucket can become ${gained}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
@@ -153,12 +155,14 @@ export class BucketAdmin {
 
   /**
    * Deletes a bucket like {@link delete}, but also accepts a bucket that stores a table of the DynamoDB API. The
-   * deletion hides everything with an earlier timestamp than its own, which is chosen to be above `floor`.
+   * deletion hides everything with an earlier timestamp than its own, which is chosen to be above `floor`. For a table,
+   * `floor` is the revision of its definition, a timestamp, so that the deletion hides the definition too.
    */
   *remove(bucket: string, floor: Stamp, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets, afterDeletion } = this.#options;
-    // Ask all members first, because the deletion's timestamp must exceed those of all their writes, even where a clock
-    // is slightly ahead.
+    // Before deleting the bucket, exchange facts with all members (`hearsAll`), whose responses include the time of
+    // their clocks. The deletion hides only what has an earlier timestamp, so its own must exceed those of all their
+    // writes, even where a clock is slightly ahead.
     const outcome = yield* quorum.change(this.#publishDeletion(bucket, floor, requester), {
       hearsAll: true,
       requester,

@@ -29,20 +29,25 @@ export interface CollectionsOptions {
 
 const ENTRIES_AT_ONCE = 1_024;
 /**
- * The most items of one key that are counted in the sorted index. The size of a larger key is estimated from a counter
- * that the node keeps for all keys with the same first 16 bits of the hash: the keys that have reached this limit share
- * the uncounted rest of that total equally.
+ * To report the keys of ordered buckets that have the most items, their items are counted in the sorted index. Counting
+ * stops at this many items of one key.
+ *
+ * The number for a larger key is estimated. The node keeps one count of items for all keys whose hashes share their
+ * first 16 bits. Whatever part of that count was not found in the index is divided equally among the keys that have
+ * reached this limit.
  */
 const COUNTED_MAX = 4_096;
 /**
- * The number of items of each key is cached, for groups of keys whose hashes share their first 16 bits. A group's keys
- * are counted again only when its total number of items has changed by at least this fraction.
+ * To find the keys of ordered buckets that have the most items, this file counts their items in the sorted index, and
+ * caches the result. As a cheap sign of change, it uses a count that the node keeps anyway: that of the items of all
+ * keys whose hashes share their first 16 bits. Such a group of keys is counted again only when that count has changed
+ * by at least this fraction.
  */
 const CHANGE_MIN = 1 / 256;
 
 /**
- * The cached sizes of the keys whose hashes share their first 16 bits. `items` is how many items those keys have
- * together, and `collections` says how many each key has.
+ * The cached numbers of items for the keys of ordered buckets whose hashes share their first 16 bits. `items` is how
+ * many those keys have together, and `collections` says how many each key has.
  */
 interface Group {
   readonly items: number;
@@ -50,7 +55,7 @@ interface Group {
 }
 
 interface Tally {
-  /** The key's ID, without a sort key. */
+  /** The ID, without a sort key, of the key in an ordered bucket whose items are being counted. */
   readonly id: Uint8Array;
   items: number;
   isCut: boolean;
@@ -59,8 +64,9 @@ interface Tally {
 export class Collections {
   readonly #options: CollectionsOptions;
   /**
-   * The key sizes that the last call of `largest` found, for each group of keys whose hashes share their first 16 bits,
-   * keyed by the group's lowest hash. They are cached because the console asks for the largest keys every few seconds.
+   * How many items each key has, as the last call of `largest` found it. The numbers are stored in groups of keys whose
+   * hashes share their first 16 bits, under the group's lowest hash. They are cached because the console asks for the
+   * largest keys every few seconds.
    */
   #groups = new Map<bigint, Group>();
 
@@ -87,10 +93,11 @@ export class Collections {
   }
 
   /**
-   * Estimates the number of items of each key, from `tallies`, its entries as counted in the sorted index. `total` is
-   * the number of live items that all these keys have together. Keys whose counting was stopped early share the
-   * uncounted rest of that total. The index may still list deleted or expired items, so no key is credited with more
-   * than `total`.
+   * Estimates the number of items of each key in one group of keys, whose hashes share their first 16 bits. `tallies`
+   * has each key's items as counted in the sorted index, and `total` is the number of live items in the whole group.
+   *
+   * To save time, the count of a very large key stops at `COUNTED_MAX`. Such keys share the uncounted rest of `total`.
+   * The index may still list deleted or expired items, so no key is credited with more than `total`.
    */
   #sizes(tallies: readonly Tally[], total: number): CollectionSize[] {
     const uncounted = Math.max(0, total - tallies.reduce((sum, { items }) => sum + items, 0));
@@ -102,8 +109,8 @@ export class Collections {
   }
 
   /**
-   * Counts the items of each key in the hash group that begins at `hash`, by reading the sorted index. Returns
-   * undefined while that index is being built.
+   * Counts the items of each key in an ordered bucket whose hash has the same first 16 bits as `hash`, by reading the
+   * sorted index. Returns undefined while that index is being built.
    */
   *#tally(hash: bigint): Task<Tally[] | undefined> {
     const { environment, buckets, stats, order } = this.#options;

@@ -21,7 +21,10 @@ export interface DeletionExpiryOptions extends Members {
 /** The timestamps of bucket deletions, keyed by bucket name. */
 type Deletions = ReadonlyMap<string, Stamp>;
 
-/** How many deletions one message asks about. */
+/**
+ * A member asks the others whether they have removed all records of certain deleted buckets. One message names at most
+ * this many buckets.
+ */
 const ASKED_MAX = 4_096;
 
 export class DeletionExpiry {
@@ -48,7 +51,8 @@ export class DeletionExpiry {
   }
 
   /**
-   * Asks all members which of this member's bucket deletions they have carried out, and returns those that all have.
+   * Finds out which of the bucket deletions that this member has published are complete, so that no member has records
+   * of the bucket any more. It asks all members, and returns the deletions that every one of them has carried out.
    * Returns a string with the reason if that cannot be determined now, and undefined if there is no deletion to ask
    * about.
    */
@@ -70,7 +74,9 @@ export class DeletionExpiry {
     );
     for (const said of replies.values())
       for (const bucket of said.kind === "facts-kept-said" ? said.unfinished : message.deleted) asked.delete(bucket);
-    // If a member has joined meanwhile, it was not asked, and may have received old keys of a deleted bucket.
+    // The members have just been asked whether they still have records of the deleted buckets. If a new member has
+    // joined while they were responding, the result is void: that member was not asked, and may have received such
+    // records.
     return membership.memberTable.members() === members ? asked : "the membership has changed during the round";
   }
 

@@ -1,4 +1,8 @@
-/** Lists the indexes in a bucket's settings, and asks all members how far they have built them (I1006). It also counts the documents that have each path (I1242). */
+/**
+ * Lists the secondary indexes in a bucket's settings, and asks all members how far they have built them (I1006). For
+ * each path that an index covers, it also counts how many documents in a sample have a value there, which reveals a
+ * mistyped path (I1242).
+ */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";

@@ -53,7 +53,10 @@ type Make = (id: string, known: SiteLink | undefined) => Task<Outcome<true>>;
 
 export class LinkAdmin implements LinkAdminApi {
   readonly #checks: LinkChecks;
-  /** The queue of link changes on this member. The first is running, and the others wait for their signals. */
+  /**
+   * The queue of link changes on this member, with one `Signal` for each. The first change is running. Each other one
+   * sleeps until the change before it ends, and wakes it through its `Signal`.
+   */
   readonly #turns: Signal[] = [];
 
   constructor(readonly options: LinkAdminOptions) {
@@ -171,7 +174,8 @@ export class LinkAdmin implements LinkAdminApi {
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
     // A link that is `blocked`, for example because its connections were refused, pauses for a long time before it
-    // tries again. Publishing its settings (`terms`) ends that pause, so do it even if they are unchanged.
+    // tries again. Members end that pause whenever the link's settings (`terms`) are published, because new settings
+    // may have removed the cause. So publish them even if the operator has given the same ones as before.
     const hasNewTerms =
       !known || !this.#callsAs(known, order) || merge === true || reports.view(known).state === "blocked";
     let made: Outcome<true> = ok(true);

@@ -94,8 +94,9 @@ export class LinkChecks {
     });
     if (wider !== undefined) return refused(wider);
     // At the site that opens the connections, the bucket must have no keys and no other links, unless the operator has
-    // asked to merge the data of both sites (`merge`). Such a bucket may hold values that the other site has deleted,
-    // and whose tombstones that site has already removed. The link would bring those values back (I649).
+    // asked to merge the data of both sites (`merge`). A bucket that is in use already may hold values that the other
+    // site has deleted, and whose tombstones that site has already removed. The link would bring those values back
+    // (I649).
     const mustBeUnused = calls && !merge;
     const mayBeTable = links.length === 0 && this.#namesTable(bucket);
     if (mustBeUnused && links.length > 0) return used(bucket, "is linked", wanted);

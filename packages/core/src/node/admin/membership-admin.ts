@@ -28,8 +28,10 @@ const WEIGH_MS = 10_000;
 /** The estimated duration of a membership change that moves no data. */
 const PHASES_MS = 1_000;
 /**
- * When an operator cancels a member's leave, that member may have left already. All members agreeing on the ring shows
- * that it has not. This is how long to wait for that agreement, and `STAY_LOOK_MS` is the interval between checks.
+ * When an operator cancels a member's leave, that member may have left already, without this node having heard of it.
+ * Its departure would be an event in its membership log, so its ring would differ from this node's. If all members have
+ * the same ring, it has therefore not left. This is how long to wait for that agreement, and `STAY_LOOK_MS` is the
+ * interval between checks.
  */
 const STAY_MS = 3_000;
 const STAY_LOOK_MS = 50;
@@ -67,7 +69,9 @@ export class MembershipAdmin {
     this.#options = options;
   }
 
-  /** Returns what the change would move, without making it. */
+  /**
+   * Previews a member's join, leave or removal: returns how much data would move between members, and changes nothing.
+   */
   *plan(change: MemberChange): Task<Outcome<ChangeView>> {
     return this.#problemOf(change) ?? ok(this.#view(change, yield* this.#survey(change)));
   }
@@ -172,8 +176,9 @@ export class MembershipAdmin {
     const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost, unknown);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    // Find the members that the change would have to wait for, because they are down. Include those that did not report
-    // their data sizes (`unknown`), because the failure detector does not yet suspect a member that has just died.
+    // Find the members that are down, and without which this join, leave or removal could not move all partitions. For
+    // the preview, all members were asked how much data they have. Those that did not respond (`unknown`) count as down
+    // too, because the failure detector does not yet suspect a member that has just died.
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
     const losesWrites = lost !== undefined && this.#losesWrites(lost, [], emptied);
     const warnings = this.#warnings(change, moves);
@@ -218,8 +223,9 @@ export class MembershipAdmin {
   }
 
   /**
-   * The warning that removing this member may lose writes. If that is only because other owners have lost data, it says
-   * so, since those members are up and the operator could not tell what is meant.
+   * The warning that removing this member may lose writes, because some partition would lose the majority of its
+   * owners. Owners that are up, but have lost their data, count as lost too. An operator who sees them up would not
+   * understand the warning, so if it depends on them, the text explains that.
    */
   #lossText(name: string): string {
     const loss =
@@ -255,8 +261,9 @@ export class MembershipAdmin {
       const { reads, readsRemoved } = placements.of(partition);
       if (!reads.includes(name)) continue;
       keysBelowN += survey.weights.get(partition)?.keys ?? 0;
-      // An acknowledged write is on a majority of the owners. If fewer than a majority remain reachable, it is possible
-      // that none of those has it.
+      // Count the partition's owners that are still reachable after the member `name` is removed. With the default W,
+      // an acknowledged write is on a majority of the owners. If fewer than a majority are left, it is possible that
+      // none of them has the write.
       const left = reads.filter((owner) => owner !== name && membership.seemsAlive(owner)).length;
       if (left < majority(reads.length + readsRemoved)) partitionsAtRisk++;
     }
@@ -294,7 +301,8 @@ export class MembershipAdmin {
    */
   *#survey(change: MemberChange): Task<Survey> {
     const options = this.#options;
-    // A member that is being removed is not asked, because its copies cannot be moved.
+    // A member that is being removed is not asked how much data it has. The sizes are used to estimate how much data
+    // will be copied, and such a member is presumed dead, so its partitions are copied from the other owners.
     const stays = (name: string): boolean => change.change !== "remove" || name !== change.name;
     const names = allNames(options).filter(stays);
     const message = { kind: "weigh" } as const;

@@ -20,8 +20,9 @@ export interface OverviewOptions extends Members {
 }
 
 /**
- * How often a list checks whether this node has finished counting its keys after a start. `COUNT_WAIT_MS` is the
- * longest that it waits for that.
+ * After a start, a node needs some time to count its keys. Until then, its numbers for the operator's lists of buckets
+ * and conflicts are incomplete, so a request for such a list waits briefly. This is how often it checks whether the
+ * count is finished, and `COUNT_WAIT_MS` is the longest that it waits.
  */
 const COUNT_POLL_MS = 20;
 const COUNT_WAIT_MS = 1_000;

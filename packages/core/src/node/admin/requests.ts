@@ -42,7 +42,8 @@ export class AdminRequests {
 
   /**
    * Like {@link run}, but counts the request as in flight, so that a graceful stop waits for it. The request is refused
-   * if the node accepts none.
+   * if the node no longer accepts any, for example because it is stopping, has left the cluster, or its store has
+   * failed.
    */
   take<T>(task: Task<Outcome<T>>, reply: Reply<T>, effect?: Effect): void {
     const answer = this.intake.enter(reply);

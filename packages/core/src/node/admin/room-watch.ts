@@ -25,8 +25,9 @@ export class RoomWatch {
    */
   get shouldStepAside(): boolean {
     const { storage } = this.options;
-    // If the disk had no room even to record that this member has started, the member does not connect to the others.
-    // It then cannot serve even reads, so it reports that it is not ready, however full the other disks are.
+    // A member with a full disk normally stays ready if the other members' disks are full too, so that it can still
+    // serve reads. But if its disk had no room even to record that it has started, it does not connect to the others.
+    // It then cannot serve reads either, so it reports that it is not ready in any case.
     if (storage.isStartUnrecorded && allNames(this.options).length > 1) return true;
     return storage.isFull && !this.#isShortEverywhere;
   }

@@ -35,9 +35,11 @@ export class Strays {
   }
 
   /**
-   * Counts this node's stray keys in each bucket, and logs their names if the number has grown. A key's ID encodes
-   * whether its bucket is strongly consistent and whether it is ordered. In a stray key that contradicts the bucket's
-   * settings, so no read finds the key.
+   * Counts this node's stray keys in each bucket, and logs the names of those keys if their number has grown.
+   *
+   * A key's ID encodes whether its bucket is strongly consistent and whether it is ordered. A stray key was written
+   * before its writer had learned of such a setting. Its ID therefore differs from the one that reads look for, and no
+   * read finds it.
    */
   count(): RiskSaid["strays"] {
     const { buckets, stats, scope } = this.#options;

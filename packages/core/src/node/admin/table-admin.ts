@@ -1,4 +1,7 @@
-/** Creates, changes and deletes the buckets of tables, each time on a majority of the members (decision 75). */
+/**
+ * Creates, changes and deletes the buckets that store the tables of the DynamoDB API. Each change is stored on a
+ * majority of the members (decision 75).
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
 import { wait } from "../../base/task.js";

@@ -104,7 +104,10 @@ export class AntiEntropy {
     };
   }
 
-  /** Responds to a request from a member that has begun an exchange with this node. */
+  /**
+   * Responds to one request from a member that is comparing its Merkle trees with this node's, and repairing the keys
+   * that differ (an anti-entropy exchange).
+   */
   handle(request: ExchangeQuestion, from: string, answer: (message: Message) => void): void {
     this.#scope.start(this.#service.answer(request, from), (reply) => {
       this.#count(reply);

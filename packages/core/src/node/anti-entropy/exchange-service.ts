@@ -21,8 +21,8 @@ export interface ExchangeServiceOptions extends SharedPartitionsOptions {
   readonly environment: Environment;
   readonly store: ExchangeStore;
   /**
-   * Returns the exchange that this node has begun itself, if there is one. `isComparing` is true as long as that
-   * exchange has found no difference.
+   * Returns the comparison of Merkle trees with another owner (exchange) that this node has begun itself, if there is
+   * one. `isComparing` is true as long as that comparison has found no difference.
    */
   readonly own: () => { readonly peer: string; readonly isComparing: boolean } | undefined;
   /** Called when an exchange has changed the state of a key on this node. */
@@ -47,8 +47,8 @@ export class ExchangeService {
   }
 
   /**
-   * Whether this node takes part in an exchange that another member began. After a long silence of that member, the
-   * exchange counts as ended.
+   * Whether this node takes part in a comparison of Merkle trees (exchange) that another member began. After a long
+   * silence of that member, the comparison counts as ended.
    */
   get isBusy(): boolean {
     const { clock } = this.#options.environment;

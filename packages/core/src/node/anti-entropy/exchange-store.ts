@@ -30,8 +30,8 @@ export interface ExchangeStoreOptions {
 export interface MergedState {
   readonly given: NamedState;
   /**
-   * Whether the merged state was stored. It is `refused` if one of the two nodes does not own the key, or if the state
-   * is malformed.
+   * Whether the merged state was stored. It is `refused` if this node or the member that sent the state does not own
+   * the key, or if the state is malformed.
    */
   readonly status: StoredStatus;
   /** The key's state on this node after the merge. It equals the received bytes if this node had nothing to add. */

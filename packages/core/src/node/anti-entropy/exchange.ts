@@ -44,8 +44,8 @@ export interface ExchangeParts extends SharedPartitionsOptions, RepairParts {
  */
 const SET_TRIES_MAX = 2;
 /**
- * A `branch` request without tree nodes, which tells the other side that the exchange has ended. Otherwise that side
- * would stay busy until its timeout.
+ * A `branch` request normally names nodes of the Merkle tree for the other side to compare. One without any tells the
+ * other side that the comparison has ended. Otherwise that side would refuse other comparisons until its timeout.
  */
 const FAREWELL = { kind: "branch", nodes: [] } as const;
 
@@ -55,8 +55,9 @@ export class Exchange {
   /** True until the two sides' checksums over all shared partitions are known to differ. */
   isComparing = true;
   /**
-   * `differing` counts the keys that still differed when they were compared a second time. `repairedHere` counts those
-   * whose state the repair has changed on this node.
+   * `differing` counts the keys that need repair. Before a key is repaired, it is compared a second time after a pause,
+   * because it may have differed only while a write was on its way. Only those that still differ count. `repairedHere`
+   * counts the keys whose state the repair has changed on this node.
    */
   differing = 0;
   repairedHere = 0;

@@ -11,8 +11,8 @@ import { treeDigest } from "../replica/index-entry.js";
 import type { Replica } from "../replica/replica.js";
 
 /**
- * The pause before a record whose digest differs from the index is compared again. It is long enough for a concurrent
- * write, which may have caused the difference, to end.
+ * The pause before a record is compared again, if its digest differs from the one that the storage engine's index by
+ * hash has for it. The pause is long enough for a concurrent write, which may have caused the difference, to end.
  */
 const SECOND_LOOK_MS = 1_000;
 

@@ -26,8 +26,12 @@ import type { Gathered, Peers } from "../rpc/peers.js";
 import { gather, spend } from "../rpc/waits.js";
 
 /**
- * How complete the replies of the other owners are. `all`: each has sent its state or has confirmed that it has none.
- * `readable`: each has sent all that it can read. `partial`: some are missing.
+ * To repair a damaged record, this node asks the other owners for their state of the key. This says how complete their
+ * replies are:
+ * - `all`: each has sent its state, or has confirmed that it has none.
+ * - `readable`: all have replied, but the records of some are damaged too. Those have sent only what they can still
+ *   read.
+ * - `partial`: some replies are missing or inconclusive.
  */
 type Coverage = "all" | "readable" | "partial";
 
@@ -96,7 +100,7 @@ export class RecordRepair {
     return this.#pending.size;
   }
 
-  /** Adds a record that is damaged or may lack writes. */
+  /** Queues a record for repair from the other owners, because it is damaged or may lack writes. */
   found(key: KeyId): void {
     const { placements, onTooMany } = this.#options;
     if (this.#scope.isStopped || this.#pending.has(key.hash) || !placements.isOwner(key.partition)) return;
@@ -156,7 +160,8 @@ export class RecordRepair {
 
   *#repair({ key, tries }: Damaged): Task<RetryReason> {
     const { environment, placements, replica } = this.#options;
-    // In the meantime read repair may have healed the record, or it may be readable again.
+    // Read the record again first. Since it was queued for repair, read repair may have healed it, or it may have
+    // become readable again.
     const held = yield* wait<Held>((done) => replica.read(key, done));
     if (!isDamaged(held)) return void this.healed++;
     const { others, alive } = this.#othersOf(key);
@@ -171,7 +176,9 @@ export class RecordRepair {
     const merged = this.#merged(key, replies);
     const isLast = coverage === "readable" && tries >= limits.recordRepairRoundsMax;
     const isComplete = mayEnd && (coverage === "all" || isLast);
-    // If this node is the only owner, no reply can prove that the key is absent, so the record stays as it is.
+    // No other owner has sent a state for the key whose record is damaged here. If all have confirmed that they have
+    // none, the damaged record is removed. But if this node is the only owner, there is nobody to confirm that, so the
+    // record stays as it is.
     if (merged === undefined) return isComplete && replies.size > 0 ? yield* this.#remove(key) : NOT_ALL;
 
     const status = yield* wait((done) => replica.merge(key, merged, isComplete, done));
@@ -215,7 +222,8 @@ export class RecordRepair {
     const isRemoved = yield* wait<boolean>((done) => {
       const decide = (held: Held): { remove: true } | undefined => {
         if (isDamaged(held) && recordOf(held) === undefined) return { remove: true };
-        // `modify` does not call back if nothing is to be written.
+        // The record is no longer unreadable, so leave it. `replica.modify` calls its last argument only after a write,
+        // and there will be none, so end the wait here.
         done(false);
         return undefined;
       };

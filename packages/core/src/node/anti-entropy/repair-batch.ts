@@ -41,9 +41,9 @@ export function* repairInBatches(
     const held = batch.filter(({ mine }) => mine !== NO_DIGEST);
     const { states } = yield* store.statesAt(held.map(({ hash }) => hash));
     const sent = hashesOf(states);
-    // `states` may lack some keys of this batch that this node has. If that is because the message is full, those keys
-    // go into a later batch. Otherwise their records could not be read here, so this node asks for the other side's
-    // states of them instead.
+    // `states` is what this node has just read from its store, to send to the other side. It may lack keys of the batch
+    // that this node does have, for two reasons. If the message is full, those keys go into a later batch. Otherwise
+    // their records could not be read here, so this node asks for the other side's states of them instead.
     const isFull = bytesOf(states) >= limits.repairBytesAtOnce;
     if (isFull) left.push(...held.filter(({ hash }) => !sent.has(hash)));
     const wanted = batch
@@ -60,8 +60,8 @@ export function* repairInBatches(
     if (outcomes.some(({ status }) => status !== "durable")) return "this store took not all that came";
     if (reply.kept < states.length) return "the other side's store took not all that was sent";
     // If the reply had no room for all states that this node has asked for, the remaining keys are queued for a later
-    // batch. The other side's digest (`theirs`) is set to the placeholder 1n, since it only matters that it is not
-    // `NO_DIGEST`.
+    // batch. That batch uses the other side's digest (`theirs`) only to see whether that side has the key, and so can
+    // be asked for it. So the placeholder 1n serves as well as the real digest.
     const came = hashesOf(reply.states);
     const missing = reply.complete || came.size === 0 ? [] : wanted.filter((hash) => !came.has(hash));
     left.push(...missing.map((hash) => ({ hash, mine: NO_DIGEST, theirs: 1n })));

@@ -120,8 +120,9 @@ export class Scrub {
    * scrub, the slow background scan of all records.
    *
    * It checks the entries from which conflicts and expired keys are counted, since a stale one falsifies those counts.
-   * It skips the entries that the reaper, which removes tombstones and expired values, will soon check anyway. The
-   * reaper would reach the remaining entries never, or only once their key's writes can no longer be retried.
+   * But it skips those that the reaper, which removes tombstones and expired values, checks soon after they are due.
+   * That leaves the entries for conflicts and other unfinished work, for values whose records are never reaped, and for
+   * expired values that the reaper reads only once the key's writes can no longer be retried.
    */
   *#removeStaleEntries(): Task {
     const { environment, storage, entryCheck } = this.#options;

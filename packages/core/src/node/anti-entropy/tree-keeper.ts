@@ -16,11 +16,15 @@ import type { TreesToKeep } from "../replica/trees-to-keep.js";
 /** The log line for a tree that did not match its store. The simulator reports a violation when a node writes it. */
 export const WRONG_TREE = "a Merkle tree did not match the store; it was rebuilt";
 
-/** A wrong tree is built anew after this delay, together with others that are wrong by then. */
+/**
+ * A Merkle tree that may no longer match the records in the store is discarded, and built anew after this delay,
+ * together with any others that are discarded by then.
+ */
 const REBUILD_DELAY_MS = 100;
 /**
- * If one node of a Merkle tree looks wrong, a tree with up to this many keys is checked completely. In a larger tree,
- * only that node is checked.
+ * A node of a Merkle tree looks wrong if its sum differs from another replica's although the keys below it have the
+ * same digests. The tree is then checked against the store's index: completely if it has up to this many keys, and
+ * otherwise only below that node.
  */
 const SMALL_TREE_KEYS = 5_000;
 
@@ -51,7 +55,7 @@ export class TreeKeeper implements TreesToKeep {
   readonly #hasWork = new Signal();
   #delayMs = 0;
   #building: number | undefined;
-  /** The number of trees that were found to differ from the index. */
+  /** The number of Merkle trees that were found not to match the digests in the storage engine's index by hash. */
   mismatches = 0;
 
   constructor(options: TreeKeeperOptions) {
@@ -122,16 +126,22 @@ export class TreeKeeper implements TreesToKeep {
     this.#wake(REBUILD_DELAY_MS);
   }
 
-  /** Builds a second tree for the partition, compares it with the existing one, and replaces that. */
+  /**
+   * Builds the partition's Merkle tree again from the store's index, while the existing tree stays in use. The new tree
+   * then replaces the old. If the two differ, the old one was wrong, which is logged as an error and counted in
+   * `mismatches`.
+   */
   check(partition: number): void {
     if (this.#options.isOwned(partition)) this.#due.add(partition);
     this.#wake(0);
   }
 
   /**
-   * Rebuilds a part of a Merkle tree that looks wrong (`node`) from the store's index. A small tree is rebuilt
-   * completely, as by {@link check}. In a large tree only that part is rebuilt, because concurrent writes make some
-   * part look wrong in every anti-entropy exchange.
+   * Rebuilds the part of a Merkle tree below `node` from the store's index. It is called if that node's sum differs
+   * from another replica's although the keys below it have the same digests, so that the tree may be wrong.
+   *
+   * A small tree is rebuilt completely, as by {@link check}. That would cost too much for a large tree, because
+   * concurrent writes cause such a difference somewhere in every anti-entropy exchange.
    */
   checkNode(partition: number, node: Prefix): void {
     if (this.#options.forest.keysOf(partition) <= SMALL_TREE_KEYS) return this.check(partition);

@@ -115,7 +115,8 @@ export interface SettingParts {
    * How the merge rules in `merge` and the indexes in `indexes` are applied to the bucket's settings:
    *
    * - `add`: a rule or an index is set only if the bucket has none yet for that path or name.
-   * - `restore`: like `add`, but a rule or an index is set only if the bucket lost it by being deleted.
+   * - `restore`: like `add`, but only for a rule or an index that was lost because the whole bucket was deleted. One
+   *   that an operator has removed stays removed.
    * - `patch`: they are applied as a JSON Merge Patch, so they can also replace or remove existing ones.
    */
   readonly mode: "add" | "restore" | "patch";
@@ -123,16 +124,22 @@ export interface SettingParts {
   readonly indexes?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Returns the report of this node's APIs on a topic, as JSON, or undefined if they do not know the topic. */
+/**
+ * Returns a status report that this node's HTTP server produces, such as statistics about its clients' requests, as
+ * JSON. `topic` is the name of the wanted report. The result is undefined for an unknown name.
+ */
 export type ReportSource = (topic: string) => string | undefined;
 
 /** Collects reports that the APIs of each member produce, for example statistics about their clients' requests. */
 export interface Reports {
-  /** The function that produces this node's own reports. The node's API layer sets it. */
+  /**
+   * The function that this node calls when a member asks for a status report that only the node's HTTP server can
+   * produce, such as statistics about its clients' requests. The server sets it.
+   */
   source: ReportSource;
   /**
-   * Asks all members for their report on a topic. The result is keyed by member name, and lacks the members that did
-   * not respond.
+   * Asks all members for a JSON status report, such as statistics about their clients' requests. `topic` is the name of
+   * the wanted report. The result is keyed by member name, and lacks the members that did not respond.
    */
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void;
 }
@@ -196,8 +203,9 @@ export interface NodeApi {
   readonly functions: Functions;
 
   /**
-   * Creates the object that accompanies a read or write through the node. Each caller makes one and passes it to {@link
-   * get} or {@link put}.
+   * Creates the context object for one read or write of the key with this `id`. It holds the request's deadline, and
+   * collects what happens to the request for its trace, such as the calls to other members. Each caller makes one and
+   * passes it to {@link get} or {@link put}.
    */
   request(id: Uint8Array, options: RequestOptions): Request;
   /**
@@ -206,8 +214,9 @@ export interface NodeApi {
    */
   get(request: Request, command: GetCommand, reply: Reply<Got>): void;
   /**
-   * Reads the expired versions that the owners of an eventually consistent key still store. They are for internal use,
-   * and must never be shown to a client.
+   * Reads the expired versions that the owners of an eventually consistent key still store. They must never be shown to
+   * a client. They are needed when a person resolves a conflict, and one of the versions that the person saw has
+   * expired since.
    */
   getExpired(request: Request, reply: Reply<readonly Sibling[]>): void;
   /** Writes or deletes a key. */

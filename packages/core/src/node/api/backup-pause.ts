@@ -12,8 +12,9 @@ import type { Failure } from "../../base/failure.js";
 export type PausableStep = (ended: () => void) => void;
 
 /**
- * Limits how long a step of a client's request waits for a backup's pause to end, because the client itself waits only
- * until its deadline.
+ * While a cluster backup takes its snapshots, nodes hold back writes that span several keys, such as the commit of a
+ * transaction. This limits how long such a write waits for that pause to end, because its client waits only until its
+ * own deadline.
  */
 export interface Patience {
   readonly untilMs: number;

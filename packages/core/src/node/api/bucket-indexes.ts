@@ -22,8 +22,9 @@ export interface FindQuery extends IndexFilter, Omit<PageQuery, "orFewer"> {
   /** Returns the results in descending order. */
   readonly reverse?: boolean | undefined;
   /**
-   * The filter's `[equal, start, end]` as JSON text, in which numbers keep all their digits. Without this field, a
-   * large number in the filter may have been rounded by JavaScript.
+   * The query's conditions on the indexed values, repeated as the JSON text `[equal, start, end]`: the values that must
+   * match exactly, and the two bounds of the range. In that text, numbers keep all their digits. Without this field, a
+   * large number in those conditions may have been rounded by JavaScript.
    */
   readonly digits?: string | undefined;
 }
@@ -64,7 +65,10 @@ export interface IndexView {
    * does not know the index yet.
    */
   readonly members: readonly { readonly node: string; readonly progress: number | null }[];
-  /** Set only if the query had `withSample`, and the documents could be read in time. */
+  /**
+   * How many of the bucket's first documents have a value at each path of this index, which reveals a mistyped path.
+   * Set only if the request for the list of indexes had `withSample`, and the documents could be read in time.
+   */
   readonly sample?: IndexSample | undefined;
 }
 
@@ -74,8 +78,11 @@ export interface IndexView {
  */
 export interface IndexSample {
   readonly documents: number;
-  /** Whether the sample includes all documents of the bucket. */
+  /** Whether all documents of the bucket were examined for values at the index's paths, and not only the first ones. */
   readonly isWhole: boolean;
-  /** For each path: how many of the documents have a string, a number or a boolean there. */
+  /**
+   * For each path of a secondary index: how many of the bucket's documents that were examined have a string, a number
+   * or a boolean there.
+   */
   readonly withPath: readonly number[];
 }

@@ -16,7 +16,7 @@ export interface MemberHealth {
    * that node has not heard since it started.
    */
   readonly heardMsAgo: number | null;
-  /** The reasons, as human-readable text. */
+  /** Why the responding node considers the member up, suspect or down, as human-readable text. */
   readonly why: string;
 }
 
@@ -174,16 +174,22 @@ export interface ChangeView extends Moves {
    * transfers down.
    */
   readonly expectedMs: number;
-  /** Members that did not report how much data they have. Partitions that only they have count as empty. */
+  /**
+   * Members that did not report how much data they have. In the estimate of how much data the change moves, partitions
+   * that only these members have count as empty.
+   */
   readonly unreached: readonly string[];
   /** Warnings to read before making the change, one sentence each. Earlier releases do not report them. */
   readonly warnings?: readonly string[] | undefined;
   /**
-   * Members that are down, and without which some partitions cannot move. `expectedMs` counts from the time when they
-   * are back.
+   * Members that are down, and without which some partitions cannot move. The estimated duration of the move,
+   * `expectedMs`, counts from the time when they are back.
    */
   readonly waitingFor?: readonly string[] | undefined;
-  /** True for a removal that may lose acknowledged writes, and therefore requires the flag `loseWrites`. */
+  /**
+   * True if the change is the removal of a member that may lose acknowledged writes, and therefore requires the flag
+   * `loseWrites`.
+   */
   readonly losesWrites?: boolean | undefined;
 }
 
@@ -191,8 +197,8 @@ export interface RemovalFlags {
   /** Removes the member even if it may still be alive, and without requiring any other member to respond. */
   readonly force?: boolean | undefined;
   /**
-   * Allows the removal even if most owners of a partition are gone afterwards, in which case strongly consistent
-   * buckets may lose acknowledged writes.
+   * Allows a member's removal even if most owners of some partition will then have been removed, or have lost their
+   * data. Strongly consistent buckets may then lose acknowledged writes.
    */
   readonly loseWrites?: boolean | undefined;
 }
@@ -206,7 +212,8 @@ export interface StayView {
 
 export interface RemovalView extends ChangeView {
   /**
-   * The number of keys that have fewer than N replicas after the removal, until they are copied to their new owners.
+   * The number of keys that have fewer than N replicas after the member is removed, until they are copied to their new
+   * owners.
    */
   readonly keysBelowN: number;
   /** Partitions with so few reachable owners that acknowledged writes may be missing. */

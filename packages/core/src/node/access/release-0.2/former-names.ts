@@ -12,8 +12,11 @@ export interface Upgrade {
 }
 
 /**
- * Returns `tag` with an `alias`, if one is needed: the operation id that release 0.2 would have derived for the same
- * write. It is needed during the upgrade from 0.2, because a write that the old release has accepted may still be
+ * `tag` identifies a write and its retries: it has the operation id that is derived from the write's idempotency key.
+ * This returns it with an `alias`, if one is needed: the operation id that release 0.2 would have derived for the same
+ * write.
+ *
+ * The alias is needed during the upgrade from 0.2, because a write that the old release has accepted may still be
  * retried. It is always needed for a write with `replacesOwn`, which replaces its client's earlier writes and finds
  * them by their operation ids: those writes may date from release 0.2.
  */
