@@ -149,7 +149,9 @@ export default defineConfig({
         ...code,
         test: {
           name: "general-path",
-          include: ["packages/core/test/node/{requests,handoff,tombstones}/*.test.ts"],
+          include: [
+            "packages/core/test/node/{requests,conflicts,updates,writes,quorums,plans,handoff,tombstones}/*.test.ts",
+          ],
           // These spend most of their time in background work, which is the same on both paths.
           exclude: isLong ? [] : ["**/{absent-members,wrong-clocks,document-expiry}.test.ts"],
           env: { KVORUM_TEST_GENERAL_PATH: "1" },
