@@ -151,3 +151,15 @@ it.each([2, 3])(
     expect(codeOf(cluster.put(a, "k", "v"))).toBe("clock-skew");
   },
 );
+
+it("I81: a consistent bucket refuses a TTL while the clocks of the only two members are hours apart", () => {
+  const { cluster, all, a } = scene(2, {}, { consistency: "consistent" });
+  cluster.member(a).skewMs = 2 * 3_600_000;
+  for (const name of all) {
+    cluster.stop(name);
+    cluster.restart(name);
+  }
+  cluster.timeline.run(3_000);
+  const { id } = cluster.node(a).keyOf("b", "k");
+  expect(codeOf(cluster.put(a, "", "v", { id, ttlSeconds: 60 }))).toBe("clock-skew");
+});

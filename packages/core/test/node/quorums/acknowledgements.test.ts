@@ -80,6 +80,16 @@ it("a coordinator that is no owner refuses a write for which it cannot keep a hi
   expect([codeOf(cluster.put(d, "k", "v", { w: 1 })), own(d)]).toEqual(["overloaded", []]);
 });
 
+it("a write that has failed without effect is not applied when its coordinator's disk answers at last", () => {
+  const { cluster, a, own } = scene();
+  const { storage } = cluster.member(a);
+  storage.readDelayMs = 3_000;
+  expect(cluster.put(a, "k", "v")).toMatchObject({ failure: { effect: "none" } });
+  storage.readDelayMs = 0;
+  cluster.timeline.run(3_000);
+  expect(own(a)).toEqual([]);
+});
+
 it("no fallback gets a state unless the coordinator has noted that on disk, or the state could outlive its tombstone", () => {
   const { cluster, a, c, d, own } = scene(4, { hints: true });
   cluster.kill(c);

@@ -57,3 +57,19 @@ test.each([false, true])(
     expect(sorts(shelf, "n1")).toHaveLength(100);
   },
 );
+
+test("I564: an expired item that is written again while a reader passes it stays listed", () => {
+  const shelf = new Shelf("ordered", { members: 1, readDelayMs: 10 });
+  const { cluster } = shelf;
+  for (let afterMs = 5; afterMs < 50; afterMs += 10) {
+    const { id } = shelf.keyOf("k", `${afterMs}`);
+    valueOf(cluster.put("n1", "", "brief", { id, ttlSeconds: 1 }));
+    cluster.timeline.run(1_100);
+    shelf.begin("n1", { key: "k", prefix: `${afterMs}` }, () => {});
+    cluster.timeline.run(afterMs);
+    valueOf(cluster.put("n1", "", "again", { id }));
+    cluster.timeline.run(100);
+    const listed = listedAt(shelf, "n1");
+    expect([listed, sorts(shelf, "n1")]).toEqual([(afterMs + 5) / 10, expect.arrayContaining([`${afterMs}`])]);
+  }
+});

@@ -195,6 +195,18 @@ describe("an update over HTTP", () => {
     expect(kinds.find((kind) => kind === "find-receipts" || kind.startsWith("store"))).toBe("find-receipts");
   });
 
+  it("that has lost a race is not refused if another member has applied it, and has not replicated it yet", () => {
+    const written = withDocument();
+    const { cluster, a, b, without, replace } = written;
+    const context = cluster.contextOf(a, "k");
+    without(b, () => {
+      valueOf(cluster.put(b, "k", '{"n":1}', { ...JSON_TYPE, operation, context, w: 1 }));
+      replace(a, '{"n":5}', JSON_TYPE);
+    });
+    holdBack(cluster, a, ["digests-said", "digested"], b);
+    expect(updateOf(written, context, "unknown")).toBe("ok");
+  });
+
   it.each([
     [false, "condition-failed"],
     [true, "ok"],

@@ -149,6 +149,19 @@ it("a touch that has found nothing succeeds without effect when it arrives again
   expect([attempt(), own(a)]).toEqual([context, ["new"]]);
 });
 
+it("a merge drops the second version of a replaced write, if it meets the first version", () => {
+  const { cluster, a, c, without, replace, own } = scene();
+  const withFirst = without(c, () => {
+    valueOf(cluster.put(c, "k", "v1", { ...FIRST, w: 1 }));
+    replace(a, "v1", FIRST);
+    const state = ownState(cluster, a);
+    for (const name of [2, 3]) replace(a, `v${name}`, named(name));
+    return state;
+  });
+  for (const state of [ownState(cluster, a), withFirst]) store(cluster, c, state);
+  expect(own(c)).toEqual(["v3"]);
+});
+
 it("an idempotency key stays taken by a write whose outcome is unknown", () => {
   const { cluster, a, without } = scene();
   without(a, () => expect(cluster.put(a, "k", "v", RETRY)).toMatchObject({ failure: { effect: "unknown" } }));
@@ -241,13 +254,17 @@ describe("deduplication records", () => {
     const away = scene(4, { hints: true });
     const { cluster, a, b, c, d, without, replace, own } = away;
     let isRefusing = true;
-    intercept(cluster, d, (message, deliver) =>
-      deliver(isRefusing && message.kind === "stored" ? { ...message, status: "refused" } : message),
-    );
-    without(d, () => {
-      for (const name of [1, 2, 3]) replace(d, `v${name}`, { ...named(name), w: 1, sloppy: true });
+    let refused = 0;
+    intercept(cluster, d, (message, deliver) => {
+      if (!isRefusing || message.kind !== "stored") return deliver(message);
+      refused++;
+      deliver({ ...message, status: "refused" });
     });
-    cluster.timeline.run(3_000);
+    without(d, () => {
+      // A fallback's versions carry the last few records themselves.
+      for (let name = 1; name <= 80; name++) replace(d, `v${name}`, { ...named(name), w: 1, sloppy: true });
+    });
+    cluster.timeline.until(() => refused > 0, 30_000, "a refusal", 250);
     expect([a, b, c].flatMap(own)).toEqual([]);
     isRefusing = false;
     cluster.timeline.until(() => own(a).length > 0, 30_000, "the handoff", 250);
