@@ -14,12 +14,18 @@ const NOTHING = new Uint8Array();
  */
 const scratch = new Uint8Array(1024);
 
-/** Encodes one part of an index key without its terminating zero, for use as a prefix or a bound in a query. */
+/**
+ * An item's key in a secondary index is a list of strings, its *parts*. This encodes one part without its terminating
+ * zero, for use as a prefix or a bound in a query.
+ */
 export function partBytes(text: TextCodec, part: string): Uint8Array {
   return partsBytes(text, [part]).subarray(0, -1);
 }
 
-/** The common prefix of the positions of all items whose index key begins with these parts. */
+/**
+ * An item's key in a secondary index is a list of strings, its *parts*, which are compared one after the other. This
+ * returns the bytes with which an item's position in that index begins if the item's first parts are `parts`.
+ */
 export function partsBytes(text: TextCodec, parts: readonly string[]): Uint8Array {
   return indexPosition(text, parts, NOTHING).subarray(0, -1);
 }

@@ -65,8 +65,9 @@ const ESCAPE = 1;
 const writer = /* @__PURE__ */ new Writer(noText);
 
 /**
- * The range of the sorted index that holds the entries of one of the `openKinds`, such as the keys in conflict, for all
- * key ids that begin with `idPrefix`.
+ * The sorted index has a space called `open`, mainly for keys on which something remains to be done: a conflict to
+ * resolve, or a transaction or stream change to finish. `kind` selects one of these lists (see `openKinds`). This
+ * returns the range of that list's entries for all key ids that begin with `idPrefix`.
  */
 export function openSpan(kind: number, idPrefix: Uint8Array = new Uint8Array()): Span {
   writeHead(kind, idPrefix);

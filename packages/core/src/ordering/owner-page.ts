@@ -53,7 +53,10 @@ export class PagePacker {
   readonly #entries = new Writer(noText, 8 * 1024);
   readonly #states = new Writer(noText, 32 * 1024);
 
-  /** The size in bytes of the larger of the packer's two buffers. */
+  /**
+   * The size in bytes of the larger of the two buffers in which this object encodes pages of query results. The buffers
+   * only grow, so callers check this size before they keep the object for another query.
+   */
   get capacity(): number {
     return Math.max(this.#entries.capacity, this.#states.capacity);
   }
@@ -80,7 +83,7 @@ export class PagePacker {
  * Decodes an owner's page of items. If it has no states, and lists the same entries as one of the `others`, that page's
  * decoded entries are reused.
  *
- * @throws MalformedError
+ * @throws MalformedError if the page is truncated, or has an entry of an unknown kind
  */
 export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerPage {
   const same = packed.states.length === 0 && others.find((other) => equalBytes(other.packed.entries, packed.entries));

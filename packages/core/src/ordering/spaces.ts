@@ -28,7 +28,11 @@ export function gapOf(id: Uint8Array): number {
   return slashOf(id) + 3;
 }
 
-/** Extracts the key's id from an entry that {@link bucketEntry} has built with the same `gap`. */
+/**
+ * Extracts a key's id from an entry of the sorted index that {@link bucketEntry} has built. Such an entry has `gap`
+ * bytes of other data, such as an expiry time, between the id's bucket and its key. `gap` must be the same as when the
+ * entry was built.
+ */
 export function idInBucketEntry(entry: Uint8Array, gap = 0): Uint8Array {
   const slash = slashOf(entry) - 1;
   const keyStart = entry[slash + 2] === 0 ? slash + 1 : slash + 2;

@@ -75,8 +75,9 @@ export function compareIn({ reverse }: Span, a: Uint8Array, b: Uint8Array): numb
 }
 
 /**
- * A *cut* is a bound that divides a span into the part that was read and the rest. It becomes the `from` of the rest,
- * or its `to` in a reverse read. This returns the cut that comes right after `position` in the span's direction.
+ * Returns the boundary at which a paged read continues after it has read `position`. That boundary becomes the `from`
+ * of the span that remains to be read, or its `to` in a reverse read. The code for range queries calls such a boundary
+ * a *cut*, which has nothing to do with the cut of a backup.
  */
 export function cutBehind({ reverse }: Span, position: Uint8Array): Uint8Array {
   return reverse ? position : concat(position, ZERO);

@@ -21,7 +21,11 @@ export class Faults {
   readonly #lasting = new Set<FaultKind>();
   #next = 1;
 
-  /** `prefix` begins the id of every fault. It must differ at each start of the node, so that ids are not repeated. */
+  /**
+   * Creates a node's record of its *faults*: internal errors, such as a full disk or a request that failed inside the
+   * node. Each fault gets an id, by which an operator finds it in the log. Every id begins with `prefix`, which must
+   * differ at each start of the node, so that ids are not repeated.
+   */
   constructor(log: Log, clock: Pick<Clock, "monotonicMs">, prefix: string) {
     this.#clock = clock;
     this.#log = new ThrottledLog(log, () => clock.monotonicMs());

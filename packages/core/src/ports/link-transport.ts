@@ -34,8 +34,9 @@ export interface LinkListener {
 
 export interface LinkTarget {
   /**
-   * The address of the other site. For a {@link LinkDialer} it is a single one, but a {@link LinkTargetCheck} accepts
-   * several.
+   * The URL of the other site. A target that is passed to a {@link LinkDialer}, which opens a connection, has a single
+   * URL. One that is passed to a {@link LinkTargetCheck}, which validates a link's settings, may have several,
+   * separated by commas.
    */
   readonly to: string;
   readonly token: string;

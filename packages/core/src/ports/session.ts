@@ -60,8 +60,9 @@ export interface SessionOwner<P extends Pipe> extends Host {
    */
   greeted(session: Session<P>): void;
   /**
-   * Messages that must be sent once on each connection to a member, before any further message. See
-   * `NetworkHandler.markers`.
+   * Messages that must be sent once on each connection to a member, before any further message. A cluster backup uses
+   * them to announce that this node has taken its snapshot, so that the receiver knows which messages were sent after
+   * that snapshot. See `NetworkHandler.markers`.
    */
   markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, session: Session<P>): void;
@@ -182,10 +183,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   reply(requestId: number, message: Message): void {
     const result = this.#send(requestId, message);
     if (result !== "full" && result !== "too-large") return;
-    // The reply could not be sent, and would normally be replaced by an error response. But a node accepts error
-    // responses only on connections that it has opened. So if this side has opened the connection, an error response
-    // would make the other side close it. Send nothing then: this side's only replies are gossip, which is repeated
-    // anyway.
+    // The reply could not be sent, and would normally be replaced by an error response. But if this node has opened the
+    // connection, the other node does not expect error responses on it: it would treat one as a violation of the
+    // protocol, and close the connection. So send nothing. On such a connection this node only replies to gossip, which
+    // is repeated anyway.
     if (this.side === "opener") return;
     // The reply is too large, or the send queue is full, so send a short error response instead. Otherwise the other
     // side would wait until its deadline and consider this node unreachable.

@@ -48,7 +48,11 @@ export interface Evidence<Receipt> {
    * be a retry of any other request.
    */
   readonly isFirstOfCall: boolean;
-  /** The lower 32 bits of the receipt's check, which is normally a hash of what its write does. */
+  /**
+   * The lower 32 bits of the receipt's check. A check is normally a hash of what the write does. But for a call from a
+   * DynamoDB SDK, these bits may instead mark the write as the call's first attempt (base/call-check.ts), which is what
+   * {@link earlierAttempt} looks for.
+   */
   checkOf(receipt: Receipt): number;
   /** Whether the key's present state includes the receipt's write, that is, covers its dot or its ballot. */
   isCovered(receipt: Receipt): boolean;

@@ -25,7 +25,11 @@ export function sizeOfEntries(entries: readonly JournalEntry[]): number {
   return bytes;
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes the entries of a journal record, each a key's hash and a receipt. The receipts are views of `bytes`.
+ *
+ * @throws MalformedError if an entry is truncated, or its receipt is too short to contain a write's ID
+ */
 export function entriesIn(kind: ReceiptKind, bytes: Uint8Array): JournalEntry[] {
   const entries: JournalEntry[] = [];
   walk(kind, bytes, (at, from, end) => entries.push({ keyHash: u64At(bytes, at), receipt: bytes.subarray(from, end) }));
@@ -46,7 +50,12 @@ export function fingerprintOf(kind: ReceiptKind, keyHash: bigint, id: Uint8Array
   return mixed(low32(keyHash), id, 0, ID_BYTES[kind]);
 }
 
-/** @throws MalformedError */
+/**
+ * Computes the fingerprint of each receipt in the encoded journal entries `bytes`: the hash by which the journal
+ * indexes that receipt.
+ *
+ * @throws MalformedError if an entry is truncated, or its receipt is too short to contain a write's ID
+ */
 export function fingerprintsIn(kind: ReceiptKind, bytes: Uint8Array): number[] {
   const fingerprints: number[] = [];
   walk(kind, bytes, (at, from) => fingerprints.push(mixed(u32At(bytes, at + 4), bytes, from, ID_BYTES[kind])));

@@ -16,7 +16,8 @@ const NONE: readonly number[] = [];
 export class FingerprintQueue {
   #fingerprints = new Uint32Array(CAPACITY_MIN);
   /**
-   * The hash chains: for each entry, how many entries back the next one in its chain is. It is 0 at the end of a chain.
+   * The collision lists of this hash table. Fingerprints are numbered in the order in which they were added. For each
+   * one, this array has the distance back to the previous fingerprint in the same hash bucket, or 0 if there is none.
    */
   #links = new Uint32Array(CAPACITY_MIN);
   #heads = new Float64Array(CAPACITY_MIN / CHAIN_LENGTH);

@@ -124,9 +124,12 @@ export class JournalRecords {
       this.#next = Math.max(this.#next, (record?.number ?? 0) + 1);
       return true;
     };
-    // A `horizon` record stores the time up to which receipts may have been lost, and has a fixed number. Do not list
-    // one for deletion, even if it is damaged. After any damage, the caller first overwrites these records, and only
-    // then applies the deletes that are returned here, which would remove the new record.
+    // The journal's records are identified by numbers. The lowest numbers are reserved for the `horizon` records, which
+    // store the time up to which receipts may have been lost.
+    //
+    // This method gives `done` a delete for each damaged record, but must give none for a `horizon` record. After any
+    // damage, the caller first writes new `horizon` records under those same numbers, and then applies the deletes. A
+    // delete of a damaged `horizon` record would therefore remove the new one.
     const isSpare = (hash: bigint): boolean => receiptKinds.every((_, number) => hashOf(number) !== hash);
     this.storage.scan(this.partition, 0n, HASH_MAX, take, ({ damaged, hashes = [] }) =>
       done(

@@ -136,7 +136,8 @@ export class Journal {
     let keptMs: number = limits.operationMemoryMs;
     for (const { horizon } of this.volumes) {
       // A volume has all receipts that are newer than its horizon, so the horizon's age is how far back the volume is
-      // complete. That age is taken from both clocks, because after a restart only the wall clock knows it.
+      // complete. Measure that age by the monotonic clock and by the wall clock, and take the larger. The monotonic
+      // clock does not know how old a horizon from before a restart is, and the wall clock may have been set back.
       if (horizon)
         keptMs = Math.min(keptMs, Math.max(clock.monotonicMs() - horizon.madeByMs, clock.wallMs() - horizon.atMs));
     }
@@ -204,8 +205,9 @@ export class Journal {
   *#shrinkWhenFull(): Task {
     for (;;) {
       yield* this.#refused.wait(undefined);
-      // Wait before freeing space. A full disk rejects thousands of writes each second, and the storage engine is still
-      // inside the call that has reported this one.
+      // A write has just been rejected because the disk is full. Wait before freeing space, for two reasons. A full
+      // disk rejects thousands of writes each second, and one cleanup should serve them all. And the storage engine is
+      // still inside the call that has reported the rejection, so the journal should not write to it yet.
       yield* sleep(this.clock, GIVE_WAY_AFTER_MS, "the moment to free space");
       for (const volume of this.volumes) volume.dropOld(true);
       this.#fit(this.#diskBytesMax * SHARE_WHEN_FULL);

@@ -14,9 +14,11 @@ export interface Chunk extends MadeBy {
 }
 
 /**
- * Receipts that are being written to the journal. The caller must put `write` into a storage batch, apply that batch at
- * once, and pass its outcome to {@link settle}. Every put creates an `Addition` on each replica, so it is a single
- * object without closures.
+ * Receipts that are being written to the journal. The field `write` has them as a write for the storage engine. The
+ * caller must put that into a storage batch, apply the batch at once, and pass its outcome to {@link settle}.
+ *
+ * Every put creates an `Addition` on each replica. To keep that allocation cheap, it is a single object without
+ * closures.
  */
 export class Addition implements Chunk {
   readonly entries: Uint8Array;

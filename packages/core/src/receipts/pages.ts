@@ -44,9 +44,11 @@ export class Page implements MadeBy {
 
 export interface PageBudget {
   /**
-   * Pages of receipts that are too old for any retry are still kept, to recognize a duplicate write that a replica
-   * brings after a long outage. They are deleted once the journal's pages take more than this many bytes on disk. Only
-   * pages whose receipts are indexed in memory count here, and not the archived ones, for which that index has no room.
+   * How many bytes of the journal's pages may be on disk before the pages that are too old for any retry are deleted.
+   * Until then such pages are kept, to recognize a duplicate write that a replica brings after a long outage.
+   *
+   * The limit counts only the pages whose receipts are in the journal's index in memory. When that index is full, its
+   * oldest pages leave it, whatever their age, and no longer count.
    */
   readonly lastingBytes: number;
   readonly indexBytes: number;

@@ -144,8 +144,9 @@ export class Volume {
   }
 
   /**
-   * The archived pages that may have a receipt for this key and this write's `id`, made at `sinceMs` or later on the
-   * monotonic clock.
+   * When the journal's index in memory is full, its oldest pages of receipts are *archived*: they leave that index, but
+   * stay on disk. This returns the archived pages that may have a receipt for this key and this write's `id`, made at
+   * `sinceMs` or later on the monotonic clock.
    */
   archived({ partition, hash }: Key, id: Uint8Array, sinceMs: number): readonly Page[] {
     return this.archive.with(partition, fingerprintOf(this.kind, hash, id), sinceMs);
@@ -270,9 +271,11 @@ export class Volume {
   }
 
   /**
-   * Periodic cleanup of the journal. It deletes the pages of receipts that are too old. It also deletes the small
-   * records (slots) whose receipts have been rewritten as a page. Those are kept for reuse, and until then still have
-   * their last receipts on disk.
+   * Periodic cleanup of the journal. It deletes the pages of receipts that are too old, and the unused *slots*.
+   *
+   * A slot is a small record on disk that holds new receipts until they are rewritten as part of a page. After that,
+   * the slot waits to be overwritten with other receipts, and still has its old ones. This method deletes the slots
+   * that are waiting, so that those old receipts do not stay on disk.
    */
   tidy(): void {
     if (this.#options.budget.lastingBytes === 0)

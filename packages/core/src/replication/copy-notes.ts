@@ -46,10 +46,12 @@ export class CopyNotes {
    */
   readonly #noted = new Map<number, Map<string, number>>();
   /**
-   * Each member keeps a list of the members to which it has sent copies of key states, and that list is lost when the
-   * member is removed or replaced. A later quiescence check makes up for the loss, because it establishes anew where
-   * copies can be. For each partition, this is a checksum of the IDs of the removed and replaced instances that the
-   * last such check has accounted for, or 0 if there was none.
+   * For each partition, a checksum of the IDs of all instances that had been removed or replaced when this member last
+   * completed a quiescence check of the partition, or 0 if there was none.
+   *
+   * Every node keeps a list of where it has sent copies of key states, and that list is lost when the node is removed
+   * or replaced. Any member may then hold a copy, until a later quiescence check has established anew which members
+   * can. If this checksum equals that of the instances that are gone now, no list has been lost since such a check.
    */
   readonly #provenFor: number[];
 
@@ -148,15 +150,17 @@ export class CopyNotes {
   }
 
   /**
-   * Shortens the list of members that may hold copies of the partition's key states. Call it when a quiescence check
-   * has passed that began after the in-flight epoch `since`.
+   * Shortens this member's list of the members that may hold copies of the partition's key states. Call it when a
+   * quiescence check has passed that began after the in-flight epoch `since`.
    *
    * Every copy that was sent up to that epoch is now on the owners, or on one of the members `left`, which did not
    * respond to the check. So members that were last sent a copy up to that epoch are taken off the list. One of them
    * may have passed a copy on to a member in `left`, so all of `left` are listed instead.
    *
-   * The check also makes up for the lists that were lost when members were removed or replaced. `departures` is a
-   * checksum of those members' instance IDs, and is kept to tell later whether more have gone since.
+   * A node that was removed or replaced has taken its own such list with it. The first check after that loss puts every
+   * unreachable member into `left`, so this member's list then also names everyone who may hold a copy from that node.
+   * `departures` is a checksum of the instance IDs of all such nodes. It is kept to tell later whether more have gone
+   * since.
    */
   end(partition: number, since: number, left: readonly string[], departures: number): void {
     for (const [name, sentIn] of this.#noted.get(partition) ?? []) if (sentIn <= since) this.#forget(partition, name);

@@ -128,7 +128,10 @@ export class HintQueue {
     return queued;
   }
 
-  /** Reports that a hint from `take` is now durable. */
+  /**
+   * A new hint is first added to this queue in memory, by {@link take}, and then written to disk by the caller. This
+   * reports that the write is durable.
+   */
   stored(hint: QueuedHint): void {
     assert(this.#replaced.delete(hint), "a hint is stored, or fails, once");
   }
@@ -207,8 +210,11 @@ export class HintQueue {
   }
 
   /**
-   * Finds the target's hint for a key, or a free name for one. Keys with equal hashes (practically never two) are told
-   * apart by a slot number.
+   * Looks up this node's hint for one key and one owner (`hint.target`). Returns that hint, if there is one, and the
+   * name under which it is stored on disk. Otherwise it returns an unused name for a new hint.
+   *
+   * The name consists of the partition, the key's hash, the owner's instance, and a number (`slot`) that tells apart
+   * keys with equal hashes, which practically never occur.
    */
   #find(
     hash: bigint,

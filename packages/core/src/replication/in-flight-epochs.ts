@@ -56,7 +56,10 @@ export class InFlightEpochs {
     return this.#earlier.reduce((sum, epoch) => sum + epoch.open, this.#now.open);
   }
 
-  /** The number of the current epoch. */
+  /**
+   * The number of the current in-flight epoch: the period to which requests and messages that begin now are assigned,
+   * so that a quiescence check can later wait for them.
+   */
   get current(): number {
     return this.#now.number;
   }
@@ -112,7 +115,10 @@ export class InFlightEpochs {
     for (const epoch of [...this.#earlier, this.#now]) epoch.givenUpAtMs = nowMs;
   }
 
-  /** Ends the current epoch and returns its number. */
+  /**
+   * Ends the current in-flight epoch, begins the next, and returns the number of the one that has ended. A quiescence
+   * check can then wait for the work that began before this call, without waiting for newer work.
+   */
   turn(): number {
     const { number } = this.#now;
     this.#earlier.push(this.#now);

@@ -34,10 +34,13 @@ export interface PartitionReply {
    */
   readonly isHeld: boolean;
   /**
-   * Each member keeps a list of the members to which it has sent copies of key states (copy-notes.ts), and that list is
-   * lost when the member leaves the cluster. This is true if an earlier quiescence check has made up for all such
-   * losses in this partition, so that the responding member's list also covers the copies that departed members have
-   * sent.
+   * Whether the responding member has completed a quiescence check of this partition since the last time that a node
+   * left the cluster.
+   *
+   * That matters because each node keeps a list of the members to which it has sent copies of key states
+   * (copy-notes.ts), and the list is lost when the node leaves. The first check after such a loss assumes that every
+   * unreachable member holds a copy, and the member that ran the check adds them all to its own list. From then on,
+   * that list can be used in place of the lost one.
    */
   readonly isProven: boolean;
   /** The members to which the responding member has sent copies of the partition's states. */

@@ -71,14 +71,18 @@ export interface AwayHolders {
  * must not be removed until they are back. Returns them with the reason, or undefined if there are none (I50).
  *
  * An unreachable member is returned if it is one of the `owners`, one of the `actors` of the record's vector, or among
- * `noted`, the members to which the reachable ones report having sent copies of the partition's keys. That is enough
- * for the versions that the record covers. If any unreachable members have such a version, the first of them to get it
- * has either created it, and so is an actor, or received it from a reachable member, and so is noted or an owner. So at
- * least that member is returned, and the record stays.
+ * `noted`, the members to which the reachable ones report having sent copies of the partition's keys. This may miss
+ * some holders of a version that the record covers, but a single one is enough to keep the record, and one is always
+ * found. Consider the unreachable member that got that version first. It has either created the version, and so is an
+ * actor, or received it from a reachable member, and so is noted or an owner.
  *
- * A member behind a network partition can also coordinate writes that no other member knows of, and the record can make
- * some of these obsolete without covering them. So under last-write-wins (`needsAll`), every unreachable member is
- * returned. So is a member that may have applied a retry of a write which the record has replaced (`retries`).
+ * A member behind a network partition can also coordinate writes that no other member knows of. The record's vector
+ * does not cover these, but the record may still be needed to delete them, in two cases:
+ *
+ * - Under last-write-wins (`needsAll`), a tombstone deletes every version with an older timestamp. So every unreachable
+ *   member is returned.
+ * - The unknown write may be a retry of a write that the record has replaced (`retries`). So each unreachable member
+ *   that may have applied such a retry is returned.
  */
 export function awayHolders(
   { actors, needsAll, retries }: Pick<DeadRecord, "actors" | "needsAll" | "retries">,
@@ -209,10 +213,12 @@ export class ReapBatch {
     for (const owner of this.owners) {
       const answer = answers.get(owner)?.[at];
       if (answer === undefined) return { reason: "owner-away", owner };
-      // Normally, of the owners that have a record, the one that comes first in the preference list leads its removal.
-      // But any owner may lead the removal of just the expired values. An owner ahead of it in that list may have
-      // stored the record under release 0.4, without an index entry that says when those values are due, and would
-      // never begin.
+      // Garbage collection of a whole record is led by the first owner in the preference list that has the record, so
+      // this node gives way to an owner ahead of it.
+      //
+      // But with `expiredByMs`, the record stays, and only its expired values are removed from it to free space. This
+      // node does not give way then. The owner ahead of it may have stored the record under release 0.4, without an
+      // index entry that says when those values expire, and would never begin to remove them.
       const isLeftTo = this.earlier.has(owner) && record.expiredByMs === undefined;
       if (step === "ask" && isLeftTo && answer !== "gone") return { reason: "earlier-owner", owner };
       if (passing.has(answer) && (step !== "ask" || this.#takeHolding(record, owner, answer))) continue;

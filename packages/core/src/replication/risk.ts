@@ -122,11 +122,9 @@ export interface RiskFacts {
   readonly journals?: JournalFindings;
   readonly links?: LinkFindings;
   readonly nowMs: number;
-  /**
-   * A partition is reported as a risk if its replicas were not compared for this long. `tombstoneOldMs` is the same
-   * limit for a tombstone that waits for garbage collection.
-   */
+  /** A partition is reported as a risk if anti-entropy has not compared its replicas for this long. */
   readonly comparedStaleMs: number;
+  /** A tombstone is reported as a risk if it has waited for garbage collection for longer than this. */
   readonly tombstoneOldMs: number;
 }
 
@@ -154,11 +152,12 @@ export interface RiskView {
   readonly membersSlow?: readonly string[] | undefined;
   /** Members that are close to their memory limit, if there are any. The HTTP API adds them. */
   readonly membersShortOfMemory?: readonly string[] | undefined;
-  /**
-   * The links to other sites that lag or have stopped. `okWithoutLinks` says whether nothing else is at risk. Both
-   * fields are absent if there is no such link.
-   */
+  /** The links to other sites that lag or have stopped. Absent if there is no such link. */
   readonly linksAtRisk?: readonly string[] | undefined;
+  /**
+   * Whether nothing is at risk apart from links to other sites that lag or have stopped. Absent if there is no such
+   * link.
+   */
   readonly okWithoutLinks?: boolean | undefined;
   /** The members for which rebalancing is waiting. Absent if it waits for none. */
   readonly waitingFor?: readonly string[] | undefined;
@@ -167,11 +166,9 @@ export interface RiskView {
   readonly underReplicated: {
     /** Partitions with fewer than N replicas that are live and synced. */
     readonly partitions: number;
-    /**
-     * The lowest number of live and synced replicas that any partition has. `partition` is one that has so few. Both
-     * are null if every partition has N.
-     */
+    /** The lowest number of live and synced replicas that any partition has, or null if every partition has N. */
     readonly fewest: number | null;
+    /** The partition with the fewest live and synced replicas, or null if every partition has N. */
     readonly partition: number | null;
   };
   readonly hints: { readonly count: number; readonly oldestAgeMs: number | null; readonly on: string | null };
@@ -189,7 +186,10 @@ export interface RiskView {
    * to find out.
    */
   readonly undecided?: number | undefined;
-  /** The keys with the most items, the largest first. Absent if there are no items. */
+  /**
+   * In an ordered bucket, one key holds a *collection* of items, each under its own sort key. These are the collections
+   * with the most items, the largest first. Absent if there are no items.
+   */
   readonly collections?: readonly CollectionSize[] | undefined;
   readonly damaged: number;
   /** The members' current faults, and those of the last hour. */

@@ -28,7 +28,8 @@ export function draftOf(merge: MergeView, picks: Picks, versions: readonly Versi
   if (merge.kind === "text") return ended(filled((part) => marked(part, versions, (value) => ended(value ?? ""))));
 
   // Format the JSON with a placeholder string at each conflict, and then replace the placeholder's line by the conflict
-  // markers. No real value can contain the placeholder, because JSON allows no raw control character in a string.
+  // markers. The placeholder has a raw control character, which no real value can match. JSON text can have that
+  // character only as an escape sequence, and the formatting works on the text, without decoding escape sequences.
   const standIn = "\u0001";
   const indent = indentOf(versions[merge.like]?.value ?? "") ?? "  ";
   const text = `${laidOut(
@@ -75,7 +76,11 @@ export function draftProblem(saved: string, { kind }: MergeView, versions: reado
   return problem && `It is not JSON: ${problem}`;
 }
 
-/** Returns what the person has chosen with the edited text, or the reason why it cannot be saved. */
+/**
+ * A person resolves a key's conflict by editing its merged value as text. This turns the `saved` text into the
+ * resolution to write: one of the conflicting `versions` if the text has the same content, and otherwise the text as a
+ * new value. If the text cannot be saved, for example because it still has conflict markers, the result says why.
+ */
 export function resultOfDraft(saved: string, merge: MergeView, versions: readonly Version[]): Edited {
   const why = draftProblem(saved, merge, versions);
   if (why !== undefined) return { ok: false, why };

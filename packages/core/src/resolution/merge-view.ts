@@ -19,8 +19,9 @@ export const partStates = ["same", "merged", "ruled", "conflict", "unknown"] as 
 export type PartState = (typeof partStates)[number];
 
 /**
- * The value of one part in one version: JSON on one line, or some lines of a text, ending with LF. Null means that the
- * field or the element is absent.
+ * A merge is shown to a person in *parts*: the value's fields, list elements or ranges of lines. This is the content of
+ * one part in one version: JSON on one line, or some lines of a text, ending with LF. Null means that the field or the
+ * element is absent.
  */
 export type PartValue = string | null;
 
@@ -60,7 +61,7 @@ export interface Part extends Placed {
    * changed it (`state` is `same`).
    */
   readonly values: readonly PartValue[];
-  /** The indexes of the versions that are known to have changed this part. */
+  /** The indexes of the versions that are known to have changed this field, list element or range of lines. */
   readonly changedBy: readonly number[];
   /**
    * The value that the automatic merge gives this field, list element or range of lines. It is left out if the versions
@@ -81,7 +82,10 @@ export interface Part extends Placed {
    * additional row that stands for the order of a list's elements (see `Group.order`).
    */
   readonly isOrder?: true;
-  /** If this part is the order of a list: the display name of each element, by the element's ID as JSON. */
+  /**
+   * If versions disagree about the order of a list's elements, a person is shown an additional row in which to choose
+   * an order. Only that row has this field: the display name of each element, by the element's ID as JSON.
+   */
   readonly labels?: Readonly<Record<string, string>>;
   /**
    * For a conflict in JSON: the index of a version with the newest conflicting value, which is the one that readers of
@@ -112,8 +116,8 @@ export interface Group extends Placed {
   readonly of: "object" | "list" | "text";
   readonly parts: readonly (Part | Group)[];
   /**
-   * For a list whose versions disagree about the order: that order as a part. Its values are JSON arrays of the
-   * elements' IDs.
+   * For a list whose versions disagree about the order of its elements: an additional row of the displayed merge, in
+   * which a person chooses an order. Its values are JSON arrays of the elements' IDs.
    */
   readonly order?: Part;
 }
@@ -146,8 +150,9 @@ export interface MergeView {
  */
 export type PartPick = number | { readonly value: PartValue };
 /**
- * A person's choices, by the `id` of each part. A person may override any part whose state is not `same`, even if it is
- * not in conflict.
+ * The choices of a person who resolves a key's conflict. The merged value is shown in *parts* (fields, list elements or
+ * ranges of lines), and the map's keys are their `id`s. A person may override any part that a version has changed, even
+ * if it is not in conflict.
  */
 export type Picks = ReadonlyMap<string, PartPick>;
 
@@ -199,8 +204,9 @@ export function nameOfRow({ part, within }: Row, separator = " › "): string {
 }
 
 /**
- * Formats one of a part's values for display. If the part is the order of a list, the elements' IDs are replaced by
- * their labels. Any other value is returned unchanged.
+ * Formats for display one value of a field, list element or range of lines in a merge. If the value stands for the
+ * order of a list's elements, their IDs are replaced by their display names (`labels`). Any other value is returned
+ * unchanged.
  */
 export function labelled<Value extends PartValue | undefined>({ labels }: Part, value: Value): Value | string {
   const parsed = labels && typeof value === "string" ? parseJson(value) : undefined;

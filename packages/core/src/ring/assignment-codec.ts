@@ -38,7 +38,12 @@ function writeSet(writer: Writer, indexes: ReadonlyMap<string, number>, names: r
   for (const name of names) writer.uvarint(indexes.get(name) as number);
 }
 
-/** Throws {@link MalformedError}. */
+/**
+ * Reads a list of partitions' assignments that {@link writeAssignments} has written.
+ *
+ * @throws MalformedError if the bytes are truncated, a list is too long, a phase is unknown, or an owner is listed
+ * twice or missing from the list of names
+ */
 export function readAssignments(reader: Reader): PartitionAssignment[] {
   const names = Array.from({ length: reader.count(1, limits.listItemsMax) }, () => reader.string());
   const readSet = (): string[] => {
@@ -67,7 +72,11 @@ export function encodeAssignments(text: TextCodec, assignments: readonly Partiti
   return writer.take();
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a list of partitions' assignments that {@link encodeAssignments} has encoded.
+ *
+ * @throws MalformedError if `bytes` are not a valid list of assignments, or if further bytes follow it
+ */
 export function decodeAssignments(text: TextCodec, bytes: Uint8Array): PartitionAssignment[] {
   const reader = new Reader(text, bytes);
   const assignments = readAssignments(reader);

@@ -37,8 +37,8 @@ export interface ChangeView extends MembersView {
   /** The owners of the partition in the target ring. */
   readonly target: readonly string[];
   /**
-   * Whether the named member has the current assignment on its disk, and the same membership log as the assignment's
-   * author (`authorOf`).
+   * Whether the named member has the partition's current assignment on its disk, and the same membership log as the
+   * driver, the member that leads this change of owners (`authorOf`).
    */
   readonly hasSeen: (name: string) => boolean;
   /**
@@ -71,11 +71,14 @@ export type AssignmentStep =
   | { readonly kind: "go"; readonly next: Assignment };
 
 /**
- * The members that must confirm an assignment before it may be replaced. Normally these are the partition's old and new
- * owners.
+ * The members that must confirm a partition's assignment before it may be replaced. Normally these are the partition's
+ * old and new owners. In two cases, all members must confirm:
  *
- * If all owners that serve reads were removed, this node's assignment may have been replaced long ago without any
- * remaining owner knowing of it. Then all members must confirm, as they must with `needsAll`.
+ * - All owners that serve reads under this node's assignment were removed from the cluster. They may have handed the
+ *   partition to others long ago. Only the owners involved must store such a change, so none of the remaining owners
+ *   that this node knows of need have heard of it.
+ * - `needsAll` is set, because the assignment names an owner whose join this node has not heard of, so that its
+ *   membership log may be incomplete.
  */
 export function decidersOf(current: Assignment, { members, isMember, needsAll }: MembersView): readonly string[] {
   return needsAll || readersOf(current, isMember).length === 0 ? members : participantsOf(current, isMember);

@@ -140,8 +140,10 @@ class Balance {
   }
 
   /**
-   * Reports to `search`, which looks for the cheapest chain of replica moves, every possible move of one of the giver's
-   * replicas to another member. A move costs 1 if it adds a data transfer, and otherwise 0.
+   * Reports to `search`, which looks for the cheapest chain of replica moves, every possible move of a replica from the
+   * member `giver` to another member. A move costs 1 if it adds a data transfer. It costs 0 if `giver` has only got the
+   * replica in this computation, so that it must be copied anyway, or if the receiver owned the partition before, and
+   * so has its data.
    */
   #offerSteps(giver: number, search: PathSearch): void {
     const { table } = this;
@@ -151,9 +153,12 @@ class Balance {
       if (search.isDone) return;
       const untouched = table.touched[partition] === 0;
       // This loop lists the replicas that the member `giver` could hand to others, for a search for the chain of such
-      // moves with the fewest data transfers. Skip a partition that `giver` no longer holds. Also skip a partition
-      // whose owners are unchanged, if the search has already found some chain to every member. Moving a replica of
-      // that partition always costs a transfer, and so cannot give a cheaper chain.
+      // moves with the fewest data transfers. Skip a partition that `giver` no longer holds.
+      //
+      // Also skip a partition whose owners are unchanged, if the search has already found some chain to every member.
+      // Only its present owners have that partition's data, so moving its replica always costs a transfer. The search
+      // extends the cheapest chains first, so no chain that it has found costs more than the one to `giver` plus one
+      // transfer. The move therefore cannot improve on any of them.
       if ((untouched && search.unreached === 0) || table.slotOf(partition, giver) < 0) continue;
       const counts = table.countZones(partition);
       const giverIsNew = !untouched && !table.ownedBefore(partition, giver);

@@ -8,7 +8,11 @@ import { compareTexts, orderEvents } from "./membership-log.js";
 
 export interface Member {
   readonly name: string;
-  /** A 48-bit ID of the data directory with which this member currently runs. */
+  /**
+   * The 48-bit number that tells this member from earlier nodes with the same name. It belongs to the member's data
+   * directory, so it stays the same across restarts, and changes only when the member is replaced by a node with a new
+   * data directory.
+   */
   readonly instance: number;
   readonly zone: string;
   readonly weight: number;

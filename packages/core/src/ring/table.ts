@@ -91,7 +91,10 @@ export class Worktable {
     this.partitionsOf[member]?.push(partition);
   }
 
-  /** The slot of `member` in `partition`, or -1. */
+  /**
+   * The index in `owners`, the flat array of all partitions' owners, at which `member` is listed for `partition`. It is
+   * -1 if the member does not own that partition.
+   */
   slotOf(partition: number, member: number): number {
     const start = partition * this.width;
     for (let slot = start; slot < start + this.width; slot++) if (this.owners[slot] === member) return slot;

@@ -87,8 +87,8 @@ export function zoneBounds(sizes: readonly number[], width: number): readonly Zo
 
 /**
  * How many replicas a zone holds over all partitions, if each of its members gets `level` replicas per unit of its
- * weight. A member holds at most one replica of each partition. The total is also kept within `bounds`, the fewest and
- * the most replicas that one partition may have in this zone.
+ * weight. A member holds at most one replica of each partition. `bounds` has the fewest and the most replicas that one
+ * partition may have in this zone, so the result is kept between those two numbers times `partitions`.
  */
 function zoneReplicas(weights: readonly number[], bounds: ZoneBounds, partitions: number, level: number): number {
   const wanted = weights.reduce((sum, weight) => sum + Math.min(weight * level, partitions), 0);

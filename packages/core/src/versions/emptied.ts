@@ -54,10 +54,12 @@ export function expiringValues(state: KeyState, sharedFromMs: number): ExpiringV
     // disappears anyway when the visible version is replaced.
     const endMs = shared[values.indexOf(version)]?.expiresAtMs;
     if (endMs === undefined || version.dot.actor.birth >= EMPTIED_BIRTHS) continue;
-    // Concurrent edits of a JSON value share their latest expiry, but only since this cluster's upgrade at
-    // `sharedFromMs`. An edit that expired before then stays expired here. A linked site that upgraded earlier would
-    // give it the later expiry, and so read a different merged value. Removing the edit's value makes both sites read
-    // the same. So it is removed even if it is too small to be worth removing for space.
+    // Concurrent edits of a JSON value share their latest expiry, but only since this cluster was upgraded to a release
+    // with that rule, at `sharedFromMs`. An edit that expired before then stays expired here. A linked site that was
+    // upgraded earlier may have extended the same edit's life, and so read a different merged value.
+    //
+    // So the expired edit is replaced by a version without a value, even if it is too small for that to save space. The
+    // replacement also removes the edit at the other site once their states are merged, and both then read the same.
     const hasEnded = endMs <= sharedFromMs && values.length > 1 && isEdit(version);
     const isLarge = version.value.length + (version.changes?.length ?? 0) >= limits.emptiedBytesMin;
     if (isLarge || hasEnded) found.push({ version, endMs, isEdit: isEdit(version) && !hasEnded });
@@ -71,8 +73,9 @@ export function expiringValues(state: KeyState, sharedFromMs: number): ExpiringV
  */
 export function withEmptied(state: KeyState, versions: readonly Sibling[]): KeyState {
   const gone = new Set(versions);
-  // Do not add an emptied version twice. If a version vector was truncated, the original can come back from another
-  // replica while its emptied version is there already.
+  // To free space, each expired version is replaced by a copy that has no value and a dot of its own (`emptiedOf`). Do
+  // not add such a copy if the state has it already. That can happen if a version vector was truncated, and so no
+  // longer shows that the expired version was replaced: another replica can then bring that version back.
   const emptied = versions.map(emptiedOf).filter(({ dot }) => !holdsDot(state.siblings, dot));
   return {
     siblings: [...state.siblings.filter((each) => !gone.has(each)), ...emptied].sort(compareSiblings),

@@ -6,7 +6,11 @@
  */
 import { OPERATION_ID_BYTES } from "./operation.js";
 
-/** The first byte of a {@link FollowingContext} in encoded form. No ordinary context token begins with it. */
+/**
+ * A client that writes again before it has the response to its previous write sends a special context, which names that
+ * previous write ({@link FollowingContext}). This is the first byte of such a context. No ordinary causal context
+ * begins with it.
+ */
 const MARK = 2;
 const TOKEN_AT = 1 + OPERATION_ID_BYTES;
 

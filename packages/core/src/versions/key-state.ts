@@ -90,9 +90,10 @@ export function withoutExpired(state: KeyState, nowMs: number, sharedFromMs = 0)
  * The timestamp of the newest value that has passed its own expiry at `nowMs`, or undefined if none has. The client's
  * `resolvers.lww()` hides all values older than this, so that an overwritten value does not reappear (I282).
  *
- * A read may still return that newest value, if it shares the later expiry of a concurrent edit for the sake of their
- * merge. But `resolvers.lww()` does not merge, so for it the value has expired. The result is then the value's
- * timestamp plus 1, so that the resolver hides this value too.
+ * A value that has passed its own expiry may still be returned by reads: concurrent edits of a JSON value all live
+ * until the last of them expires, so that their merge does not change. But `resolvers.lww()` does not merge, and must
+ * not choose such a value. So if the newest expired value is also the newest that reads return, the result is its
+ * timestamp plus 1, which makes the resolver hide that value too.
  */
 export function newestExpired(state: KeyState, nowMs: number, sharedFromMs = 0): Stamp | undefined {
   const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>

@@ -26,8 +26,9 @@ const EXPIRING = 0x65787079n;
 
 /**
  * Whether a write's fingerprint (`check`) shows that the write is a function call: one that a replica computes from the
- * key's current value, such as a patch. Such a call has a fingerprint of only 32 bits. That leaves the upper 32 bits
- * free for a tag in the versions that the call writes (see {@link marked}).
+ * key's current value, such as a patch. Such a call has a fingerprint of only 32 bits. The versions that it writes can
+ * use the upper 32 bits for a constant that names a special kind of write, such as a delete by expiry (see
+ * {@link marked}).
  */
 export function isOfFunction(check: bigint): boolean {
   return check >> 32n === 0n;
@@ -40,7 +41,9 @@ export function isOfFunction(check: bigint): boolean {
  * - The write's check is 0. Such a write, like most calls from an AWS SDK, has an idempotency key that is derived from
  *   all that it does, so the key alone identifies it.
  * - The write's check equals the lower 32 bits of the record's. A function, such as a patch, has a check of only 32
- *   bits, so that the versions it writes can use the upper half for a mark, such as that of an undo.
+ *   bits. A version that it writes may add a constant in the upper 32 bits, which names a special kind of write, such
+ *   as an undo. The deduplication record is made from that version, and so has the constant too, while a retry does
+ *   not.
  */
 export function isSameCheck(ofWrite: bigint, ofReceipt: bigint): boolean {
   return ofWrite === ofReceipt || ofWrite === 0n || ofWrite === BigInt.asUintN(32, ofReceipt);
@@ -67,13 +70,14 @@ export function isRestoring(operation: Operation | undefined): boolean {
 }
 
 /**
- * Whether the operation is tagged as the increment of a number in an item. Only release 0.2 wrote this tag (decision
- * 82).
+ * Whether the operation is flagged as the increment of a number in an item of a DynamoDB table. Only release 0.2 wrote
+ * this flag (decision 82).
  *
- * If a retry applies such a write twice, with two dots, neither version is dropped as a duplicate. Each has a receipt
- * of the increment in its change record, by which the merge of their values counts it only once. That works only if
- * every writer that replaces one of the two versions has seen its receipt. If one version were hidden from readers, a
- * write could replace it unseen.
+ * If a retry applies a write twice, with two dots, readers are normally shown only one of the two versions. For these
+ * increments, both are shown. Each has a receipt of the increment in its change record, by which the merge of their
+ * values counts it only once. A writer can pass that receipt on to its own version only if it has read it. If one
+ * version were hidden from readers, a write could replace it without its receipt, and a later merge could count the
+ * increment twice.
  */
 export function isCounting({ check }: Operation): boolean {
   return check >> 32n === COUNTING;

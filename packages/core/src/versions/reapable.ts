@@ -28,13 +28,14 @@ export function reapableFromMs(state: KeyState): number {
 }
 
 /**
- * One entry for each write with an idempotency key that this state has replaced, which says where and until when a
- * retry of that write may have been applied. That is until `untilMs`, in milliseconds since the epoch, and by the
- * instance `by`, or by any member if that is undefined.
+ * Lists where a duplicate of a deleted or overwritten write may exist. There is one entry for each write with an
+ * idempotency key that the versions of this state have replaced. A retry of that write can run until `untilMs`, in
+ * milliseconds since the epoch, which may have passed. It can run on the instance `by`, or on any member if that is
+ * undefined.
  *
- * Such a retry may have created a duplicate version on another member. Only this state's deduplication record shows
- * that the duplicate is obsolete too. So garbage collection must keep the state while a member that may hold such a
- * duplicate is unreachable.
+ * If such a retry has run without finding its first attempt, it has created a duplicate version. Only the deduplication
+ * record in this state shows that the duplicate is obsolete too. So garbage collection must keep the state while a
+ * member that may hold such a duplicate is unreachable.
  */
 export function possibleRetries({ siblings }: KeyState): { untilMs: number; by: number | undefined }[] {
   return siblings

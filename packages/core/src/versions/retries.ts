@@ -18,11 +18,15 @@ import type { VersionVector } from "./version-vector.js";
 
 const NONE: readonly never[] = [];
 /**
- * A new version may inherit the deduplication records that the versions which it replaces were carrying. It inherits at
- * most `FALLBACK_PASSES_MAX` if a fallback writes it, and otherwise `PASSED_ON_MAX`. Without a limit, a client that
- * alternates writes with and without an idempotency key would make each version larger than the last.
+ * A new version may inherit the deduplication records that the versions which it replaces were carrying. If a fallback
+ * writes the version, it inherits at most this many.
  */
 const FALLBACK_PASSES_MAX = 64;
+/**
+ * The most deduplication records that a new version written by an owner inherits from the versions which it replaces.
+ * Without a limit, a client that alternates writes with and without an idempotency key would make each version larger
+ * than the last.
+ */
 export const PASSED_ON_MAX = 256;
 
 /**
@@ -70,8 +74,9 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
  * was down for hours may return with a duplicate version of that write, and the record shows that the duplicate is
  * obsolete too.
  *
- * If a replaced version has no idempotency key of its own, the key's newest records are those that it carried. So the
- * new version inherits them. It leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
+ * A replaced version may have no record of its own, for example because its client sent no idempotency key. The records
+ * that it carried for still earlier writes are then the most recent ones for this stored key, so the new version
+ * inherits them. It leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
  *
  * With `all`, it inherits from every replaced version and regardless of age, up to `FALLBACK_PASSES_MAX`. A fallback
  * sets `all`. The owners have not seen its versions yet, and so have none of these records in their journals, but need
@@ -166,10 +171,11 @@ export function withoutReplacedDuplicates(
     left -= duplicates.length * siblings.length;
     return left < 0 ? NONE : siblings.filter((other) => !isOf(other, operation) && coversAny(other, duplicates));
   };
-  // A sibling is normally removed if another attempt of the same write was replaced, because the replacing client meant
-  // to replace the write as a whole. But two writes that replace whatever they find may both have been applied twice: A
-  // then B at one member, and B then A at another. Each remaining version has then replaced an attempt of the other
-  // write. Removing both would lose both writes, so in that case both stay.
+  // If a retried write was applied twice, and a later write has replaced one of its two versions, the other version is
+  // normally removed too. But suppose that two writes, A and B, each replace whatever they find, and that both are
+  // retried at a second member during a network partition. One member applies A and then B, and the other B and then A.
+  // The two remaining versions, of B and of A, have each replaced an attempt of the other write. Removing both would
+  // lose both writes, so in that case both stay.
   const isReplaced = (sibling: Sibling): boolean =>
     replacersOf(sibling).some((other) => !replacersOf(other).includes(sibling) && left >= 0);
   const kept = siblings.filter((sibling) => !isReplaced(sibling));

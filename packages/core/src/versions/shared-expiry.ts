@@ -27,10 +27,13 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
   let createdAtMs = Infinity;
   for (const edit of edits) {
     if (endOf(edit) < endOf(last)) {
-      // `edits` are concurrent edits of a JSON value, with the latest expiry first, and each normally gets that latest
-      // expiry. `createdAtMs` is when the value was created that the edits before this one have changed. If this edit
-      // had expired by then, it belongs to an earlier value of the key, and must not come back (I918). The same holds
-      // if it had expired before `sharedFromMs`, when the cluster began to share expiries.
+      // This loop goes through the concurrent edits of a JSON value from the latest expiry to the earliest, and extends
+      // each to the latest expiry. But a key's value may expire, and the key may then be created anew. An edit of the
+      // old value must not come back with the new one (I918).
+      //
+      // Each edit records when the value that it changed was first created, and `createdAtMs` is the earliest such time
+      // among the edits visited so far. If `edit` had expired by then, it belongs to an older value, and is not
+      // extended. Nor is it if it had expired by `sharedFromMs`, when the cluster began to share expiries.
       if (endOf(edit) <= Math.max(createdAtMs, sharedFromMs)) break;
       prolonged.add(edit);
     }

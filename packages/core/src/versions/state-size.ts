@@ -14,8 +14,8 @@ export interface StateSize {
   /** The number of runs in the state's version vector, whose counters are run-length encoded (see chain-runs.ts). */
   vectorRuns: number;
   /**
-   * The total number of runs in the run-length encoded vectors of all siblings: their clocks, and their
-   * `Touch.repeats`.
+   * The total number of runs in the run-length encoded version vectors of all siblings. Each sibling has one as its
+   * clock. A touch has a second one (`Touch.repeats`), which names the writes whose value it repeats.
    */
   clockRuns: number;
   /** The total number of actors in the siblings' clocks, as a response would list them one by one. */

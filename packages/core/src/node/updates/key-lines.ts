@@ -206,9 +206,10 @@ export class KeyLines {
         place.got = outcome.value;
         const turnMs = Math.max(UPDATE_MS, long?.ms ?? 0);
         this.#lapse(place, turnMs, "refused");
-        // The waiting requests all run at once if their queue has not moved for a while. But with `long`, the update
-        // that has just read the key has lost a race before, and may stay at the head for longer than that, so that its
-        // client has time to run its function again. So move the queue's time of last progress into the future.
+        // If a key's queue makes no progress for a while after `movedAtMs`, it counts as stuck, and all its waiting
+        // requests run at once. `long` is given for an update that has lost a race before, and lets it stay at the head
+        // of the queue while its client runs its function again. That may take so long that the queue would seem stuck.
+        // To prevent that, set `movedAtMs` to a time in the future.
         if (long !== undefined) line.movedAtMs = this.clock.monotonicMs() + Math.max(0, turnMs - KEPT_MS);
       }
       reply(outcome);

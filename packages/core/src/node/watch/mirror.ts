@@ -128,8 +128,10 @@ export abstract class Mirror {
   abstract follows(topic: number, number: number): boolean;
 
   /**
-   * Fetches the topic's notifications above `number`, if the log lacks some and the member may still have them. Returns
-   * the number above which the log has all of them, or undefined until the member has reported that.
+   * Makes this mirror fetch past change notifications from the member that it copies: those for the topic (a watched
+   * key or prefix) above the sequence number `number`. It does so only if the mirror lacks some, and the member may
+   * still have them. Returns the sequence number above which the mirror has all of the topic's notifications, or
+   * undefined while it waits for the member's response.
    */
   abstract reach(topic: number, number: number): number | undefined;
 

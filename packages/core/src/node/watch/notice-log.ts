@@ -56,10 +56,11 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
   #entries: T[] = [];
   readonly #newest = new Map<string, T>();
   /**
-   * The log covers the sequence numbers above `floor`, up to and including `head`: for every key that changed in that
-   * range, it has the newest notification.
+   * The log has the newest change notification of every key that changed after this sequence number, up to and
+   * including `head`.
    */
   floor = 0;
+  /** The sequence number up to which the log has received its member's change notifications. */
   head = 0;
   bytes = 0;
   /** Whether notifications were dropped to save memory since the last {@link restart}. */
@@ -128,8 +129,9 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
   }
 
   /**
-   * Visits the current entries in descending order, from `upTo` down to those above `after`, until `visit` returns
-   * false. Returns the sequence number of the entry at which it stopped, or 0 if it visited all.
+   * Visits the change notifications whose sequence numbers are above `after` and at most `upTo`, the newest first,
+   * until `visit` returns false. A notification is skipped if its key has a newer one. Returns the sequence number of
+   * the notification for which `visit` returned false, or 0 if there was none.
    */
   visitBack(upTo: number, after: number, visit: (entry: T) => boolean): number {
     const lowest = this.#indexAbove(after);

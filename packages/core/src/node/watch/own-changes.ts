@@ -109,10 +109,13 @@ export class OwnChanges {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
-    // `about` is what the change notification will say: the new digest or version. It is undefined if the write leaves
-    // a register's version unchanged. Such a write normally needs neither a notification nor a check of its expiry. The
-    // exception is a write that removes a transaction's intent. A value that expired while the intent was there could
-    // not be deleted then, so its expiry must be checked again.
+    // After a write, this member does two things for watchers: it creates a change notification, and it notes when the
+    // new value expires, so that watchers learn of the expiry too. `about` is what the notification will say: the new
+    // digest or version. It is undefined if the write leaves a register's version unchanged, and then normally neither
+    // is needed.
+    //
+    // The exception is a write that removes a transaction's intent. An intent locks its register, and keeps the value
+    // from being deleted when it expires. So the value's expiry must be noted again once the intent is gone.
     if (about === undefined && (before === undefined || !hasIntent(before) || hasIntent(body))) return done;
     const ownId = id.slice();
     const notice = about && { ...about, id: ownId, bytes: body.length };

@@ -1,7 +1,7 @@
 /**
  * The subscriptions that nodes with watchers have at this member, for one bucket (decision 98). A node is notified only
- * of changes in its *topics*, the keys and prefixes that it watches (I1370). While those do not change, no request is
- * open and no message is sent.
+ * of changes in its *topics*, the keys and prefixes that it watches (I1370). While nobody writes to those keys, the
+ * node needs no long poll at this member, and this member sends it no message.
  */
 import { limits } from "../../base/limits.js";
 import type { Subscribe, Subscribed, TopicReach, TopicWish, Unsubscribed } from "../../wire/subscription-messages.js";
@@ -71,10 +71,14 @@ interface Topic {
 class Subscriber {
   readonly topics = new Set<number>();
   /**
-   * `ownBoot` and `turn` identify the latest request of the subscribing node: how often that node had started, and a
-   * counter that grows with each request until it restarts. A delayed request with lower numbers is rejected.
+   * How often the subscribing node had started when it sent its latest request. A delayed request from before that
+   * start is rejected.
    */
   ownBoot = 0;
+  /**
+   * The number of the subscribing node's latest request, which grows with each request until that node restarts. A
+   * delayed request with a lower number is rejected.
+   */
   turn = 0;
   askedAtMs = 0;
   /**
@@ -82,12 +86,12 @@ class Subscriber {
    * so that a delayed older request of the subscribing node is rejected, and cannot begin the subscription again.
    */
   isEnded = true;
-  /**
-   * The subscribing node has been sent all change notifications for its watched keys up to the sequence number
-   * `toldUpTo`. `firstDue` is the lowest number at which there may be one that it has not been sent, or Infinity if
-   * there is none.
-   */
+  /** The subscribing node has been sent all change notifications for its watched keys up to this sequence number. */
   toldUpTo = 0;
+  /**
+   * The lowest sequence number at which there may be a change notification that the subscribing node has still to be
+   * sent, or Infinity if there is none.
+   */
   firstDue = Infinity;
   toldAtMs = -Infinity;
   isResting = false;
@@ -247,10 +251,12 @@ export class Subscriptions {
   }
 
   /**
-   * A node that subscribes to further topics (watched keys and prefixes) may also want their past notifications, for a
-   * watcher that is behind. This fills `page` with those, newest first, up to the sequence number `start`. For each
-   * topic, it returns the number above which the node then has all of them. The node asks again for those that did not
-   * fit.
+   * A node that subscribes to further topics (watched keys and prefixes) at this member may also want their past change
+   * notifications, for a watcher that is behind. This method puts those into `page`. It begins at the sequence number
+   * `start`, and goes back to ever older notifications.
+   *
+   * For each topic, it returns the sequence number above which the subscribing node then has all notifications. If
+   * older ones did not fit into the page, that node asks for them again.
    */
   #reachBack(wishes: readonly TopicWish[], start: number, page: NoticePage): TopicReach[] {
     const spans = new Map<number, { readonly after: number; readonly upTo: number }>();

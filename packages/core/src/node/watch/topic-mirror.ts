@@ -148,9 +148,11 @@ export class TopicMirror extends Mirror {
       if (reply.kind !== "subscribed" || reply.reached.length !== added.length) return "retry";
       this.#take(question, reply);
       // `completeAt` is the time up to which this mirror is known to have all of the member's notifications for the
-      // watched topics. If topics were just added and more notifications follow, there is no such time, so it is reset.
-      // The member keeps only the newest notification for each key. So even an old change to a key of a new topic may
-      // be represented only by a notification in a response that is still to come.
+      // watched topics. If topics were just added and more responses follow, there is no such time, so it is reset.
+      //
+      // The reason is that the member keeps only the newest notification for each key, and sends them in the order of
+      // their numbers. Suppose that a key of a new topic changed long ago, and again just now. The old notification is
+      // gone, and the new one is at the end of the member's log, so it may be in a response that is still to come.
       if (reply.next === "more" && added.length > 0) this.completeAt = 0;
       if (reply.next !== "more" && hasAllTopics) this.completeAt = askedAt;
       return reply.next === "rest" && this.#wanted.size === 0 ? "rest" : "ask";
@@ -182,9 +184,10 @@ export class TopicMirror extends Mirror {
     for (const [topic, removedAt] of this.#removed) if (removedAt < turn) this.#removed.delete(topic);
     for (const [at, { from, isFloor }] of reached.entries()) {
       const { topic } = added[at] as TopicWish;
-      // The member has confirmed a subscription to this topic, but this node has given the topic up since, and its next
-      // request unsubscribes from it. So do not record it as subscribed. If a watcher needs the topic again meanwhile,
-      // that request must then add it again.
+      // This response confirms the subscription to the topic, but this node has given the topic up since it sent the
+      // request. Its next request will tell the member to unsubscribe. So do not record the topic as subscribed. If a
+      // watcher needs the topic again before then, it must stay in `#wanted`, so that the same next request also
+      // subscribes to it anew.
       if (this.#removed.has(topic)) continue;
       listener.beforeReach(topic);
       if (!this.#exhausted.has(topic)) this.#from.set(topic, Math.min(from, this.#from.get(topic) ?? NOW));

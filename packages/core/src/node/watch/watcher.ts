@@ -252,8 +252,9 @@ export class Watcher {
    * A cursor of this watcher may have skipped notifications that its member has lost. But each write is stored by
    * several members, and each of them reports it, so the other members' notifications fill the gap.
    *
-   * This tells whether this node has fetched all notifications that the members had when a cursor last skipped some. If
-   * so, the watcher has missed nothing once it has processed them.
+   * `#brokenAt` is the last time at which a cursor skipped any. This method tells whether this node has fetched, from
+   * every member, all notifications that existed at that time. If so, the gap is filled as soon as the watcher has
+   * processed the fetched notifications.
    */
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>

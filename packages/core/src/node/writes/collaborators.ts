@@ -14,7 +14,10 @@ import type { States } from "../replica/states.js";
 import type { Peers } from "../rpc/peers.js";
 import type { LateAttempts } from "./late-attempts.js";
 
-/** The dependencies of computing a new version's change record and touch mark (version-metadata.ts). */
+/**
+ * What version-metadata.ts needs to compute two optional fields of a new version: its change record, and the field
+ * `touch`, which says that the write only changes the value's expiry.
+ */
 export interface ExtensionParts extends Pick<Environment, "clock"> {
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;

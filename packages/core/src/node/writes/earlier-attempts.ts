@@ -112,7 +112,11 @@ export class EarlierAttempts {
     return ok({ change, value: this.#written(put, context.value, own.state) });
   }
 
-  /** The response to a put that {@link adopt} has stopped with {@link FIRST_ATTEMPT_HAD_NO_EFFECT}. */
+  /**
+   * The response to a retried put whose first attempt created no version. It repeats that attempt's outcome: the same
+   * refusal, or the success of a delete or touch that found nothing. Call it when the put has stopped with
+   * {@link FIRST_ATTEMPT_HAD_NO_EFFECT}, because {@link adopt} found no version to replicate again.
+   */
   repeatOutcome(put: Put): Outcome<PutDone> {
     const earlier = this.#find(put, EMPTY_STATE);
     if (earlier.kind !== "done") return MISMATCH;

@@ -37,8 +37,10 @@ const GIVEN_UP = fail(
 );
 
 /**
- * A pause of the process that is longer than this makes the node refuse administrative changes that waited through it.
- * Hardly any caller gives up sooner, and a busy machine can cause shorter pauses.
+ * If this process was paused for longer than this, the node refuses the administrative changes that waited through the
+ * pause. Their callers may have timed out, repeated the change at another node, and made further changes, which the
+ * late request would undo. Shorter pauses are tolerated, because hardly any caller times out so soon, and a busy
+ * machine can cause them.
  */
 const LONG_PAUSE_MS = 1_500;
 
@@ -92,8 +94,10 @@ export class LateAttempts implements Attempts {
     const stamp = membership.stamp(floor);
     if (!this.isInterrupted(request)) return ok(stamp);
     const ageMs = Math.ceil(clock.monotonicMs() - request.startedAtMs);
-    // The version is about to be backdated to the request's start. No version's timestamp may be further behind than
-    // the allowed clock skew, so a request that began longer ago than that is refused.
+    // The process was paused while this request ran. So its version gets the time of the request's start as its
+    // timestamp, in order that a deletion of the bucket during the pause is later, and removes the version. But a new
+    // timestamp may lag behind the current time by at most the allowed clock skew, so a request that began longer ago
+    // is refused. So is any such request if this node has heard of a bucket's deletion since the pause began.
     if (ageMs > limits.clockSkewMaxMs || this.#hasMissedDeletion) return WAITED_THROUGH_PAUSE;
     const startMs = clock.wallMs() - ageMs;
     return ok(Math.min(stamp, Math.max(stampAt(startMs), floor + 1)) as Stamp);

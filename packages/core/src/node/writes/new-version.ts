@@ -44,11 +44,16 @@ interface CreateOptions {
   /** False if the caller adds further versions before it stores the state, so that encoding this one would be wasted. */
   readonly needsBody?: boolean;
   /**
-   * Whether the limit on the number of siblings applies. It does not if the version only takes the place of a sibling
-   * that the same write has replaced.
+   * Whether the limit on the number of siblings applies to this version. A function may write several versions, one
+   * after the other. It passes false if it writes no more versions than it replaces, because its write as a whole then
+   * adds no sibling, even if one of its steps does.
    */
   readonly isBounded?: boolean;
-  /** The writes that made the versions which this one replaces, as other owners have reported them. */
+  /**
+   * The receipts of the versions that other owners have of the key. The new version may replace some of those versions
+   * although this node has never received them. It must then carry their receipts, so that a late retry of their writes
+   * is still recognized.
+   */
   readonly fetched?: readonly PastOperation[] | undefined;
 }
 
@@ -84,7 +89,10 @@ export class NewVersions {
     return created.ok && isDelete ? ok(this.#withDiscarding(put, own.state, created.value)) : created;
   }
 
-  /** Adds a version with a new dot to `state`, and removes the siblings that the order's context covers. */
+  /**
+   * Adds the version that the write request `order` describes to the key's `state`, with a new dot. It removes the
+   * siblings that the request's causal context covers.
+   */
   create(
     order: WriteOrder<VersionPlan>,
     state: KeyState,

@@ -65,9 +65,10 @@ export function* recordLargeChanges(node: WriteParts, put: Put): Task<PutPlan> {
 }
 
 /**
- * Computes the change record and the touch mark of a new version. Call it only if {@link hasExtension} says that the
- * write needs one of them. `held` returns this node's state of the key before the write. Returns undefined if the
- * change record takes so long that {@link recordLargeChanges} must have a worker compute it.
+ * Computes two optional fields of a new version: its change record, and `touch`, which is set if the write only changes
+ * the expiry. Call it only if {@link hasExtension} says that the write needs one of them. `held` returns this node's
+ * state of the key before the write. Returns undefined if the change record takes so long that
+ * {@link recordLargeChanges} must have a worker compute it.
  */
 export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
   const { changes } = write.plan;
@@ -131,17 +132,23 @@ export function versionsRead(
   held: readonly KeyState[],
   stored: () => Uint8Array | undefined,
 ): readonly Sibling[] | undefined {
-  // A context without a timestamp is from a read that returned no version, because all that the context covers had
-  // expired.
+  // A read's context has the timestamp of the newest version that the read returned. So a context without a timestamp
+  // is from a read that returned none. If that context covers any writes, their versions had all expired.
   if (stamp === NO_STAMP) return [];
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();
   const shared = withSharedExpiry(read, node.states.sharedFromMs());
-  // A value that has expired by now may have been hidden from the client's read already. A context's timestamp is that
-  // of the newest version which the read returned. So if all values expire together and the timestamps match, the
-  // client saw them. If the whole key has expired by now, nothing is left to merge with, and the read is treated as
-  // unknown.
+  // `read` has the versions that the client's context covers. Decide whether the client's read has really returned them
+  // all: a context also covers values that had expired, and were hidden from the read. If none has expired even now,
+  // none was hidden.
+  //
+  // Otherwise, use the context's timestamp, which is that of the newest version that the read returned. If it matches
+  // the newest version in `read`, that version had not expired then. If all values expire together, neither had the
+  // others.
+  //
+  // In any other case it is unknown what the client saw, and the result is undefined. That is also the result if the
+  // whole key has expired by now, because nothing is left to merge with.
   const wasShown =
     !shared.some((version) => isExpired(version, nowMs)) ||
     (shared.every(({ expiresAtMs }) => expiresAtMs === shared[0]?.expiresAtMs) &&
@@ -151,9 +158,10 @@ export function versionsRead(
 }
 
 /**
- * Yields the states in which a client's read, with the version vector `seen`, is looked for: first `held`, the ones
- * that the caller has at hand, and then each recently replaced state that has a further version which the client has
- * seen (I627).
+ * Yields states of a key that may contain the versions which a client's read has returned. `seen` is the version vector
+ * of that read. First come `held`, the states that the caller has at hand. Then come the recently replaced states that
+ * this node keeps in memory (`recent`), but only those that match `seen` exactly, or that have a version which `seen`
+ * covers and which the states so far do not account for (I627).
  */
 function* knownStates(
   seen: VersionVector,

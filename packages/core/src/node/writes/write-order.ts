@@ -32,7 +32,10 @@ export interface Fetched {
   readonly state: KeyState | undefined;
 }
 
-/** A put on the general path: its order, and what its steps have found out so far. */
+/**
+ * A put on the general path: the validated write request (`WriteOrder`), and what the put's steps have found out so
+ * far.
+ */
 export class Put implements WriteOrder {
   readonly request: Request;
   readonly copies: number;

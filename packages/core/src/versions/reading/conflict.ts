@@ -1,7 +1,8 @@
 /**
  * What a person must know to choose between the versions of a key: their content, and what each writer had seen, which
- * explains why there are several (Dynamo §4.4). This is derived only from clocks and origins, and contains nothing that
- * they do not prove.
+ * explains why there are several (Dynamo §4.4). The explanation contains nothing that the versions do not prove. It is
+ * derived only from their clocks, and from each one's `origin`, which says, for example, whether a fallback coordinated
+ * the write, and whether the writer had read the key.
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { isItemsBucket } from "../../base/names.js";
@@ -47,7 +48,11 @@ export interface Base {
    * {@link ConflictStory.versions}.
    */
   readonly versions: readonly number[];
-  /** The groups whose writers had seen strictly less than this group's, as indexes into {@link ConflictStory.bases}. */
+  /**
+   * Each `Base` groups the concurrent versions of a key whose writers had all seen the same earlier writes. These are
+   * the other groups whose writers had seen only a part of what this group's writers had, as indexes into
+   * {@link ConflictStory.bases}.
+   */
   readonly after: readonly number[];
   /**
    * A `Base` groups the concurrent versions of a key whose writers had all seen the same earlier writes. This says
@@ -72,10 +77,12 @@ export function isHiddenByDelete(bucket: string, state: KeyState): boolean {
 }
 
 /**
- * The tombstones of a state that conflict with a concurrent update (see {@link racedAmong}).
+ * The tombstones of a state that conflict with a concurrent update. Normally a delete conflicts only with an update
+ * whose writer had read a value that the delete removes, and not with a write that creates the key anew (see
+ * {@link racedAmong}).
  *
  * In a DynamoDB table, readers see no item if the newest of its concurrent versions is a delete. A value that is hidden
- * in this way is a conflict whatever its writer had read, so all tombstones are returned then.
+ * in this way is in conflict even if it has created the key anew, so all tombstones are returned then.
  */
 export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];

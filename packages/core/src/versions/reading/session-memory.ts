@@ -12,8 +12,8 @@ import { VersionVector } from "../version-vector.js";
 export interface Knowledge {
   readonly vector: VersionVector;
   /**
-   * Whether some of these writes were read from or written to fallbacks, so that the primary replicas may not have them
-   * yet.
+   * Whether some of the writes that `vector` covers, which a client has read or made, were read from or written to
+   * fallbacks. The primary replicas may not have those writes yet.
    */
   readonly byFallbacks: boolean;
 }
@@ -51,11 +51,13 @@ export class SessionMemory {
   }
 
   /**
-   * Compares a read's result with what the session had seen before.
+   * Compares a read's result (`read`) with the writes of the key that the client's session had seen before (`known`).
    *
-   * `ofAll` says that all primary replicas have responded, and no fallback. Together they have every write that
-   * primaries acknowledged, so a write that they all lack was deleted and garbage collected. That does not follow if
-   * fallbacks were involved, because these may not have handed the write over yet.
+   * `ofAll` says that all primary replicas have responded to this read, and no fallback. A write that was once stored
+   * on a primary stays covered by its version vector, even when overwritten, until the key is deleted and garbage
+   * collected. So if all primaries lack a write that the session has seen, that must have happened. This does not
+   * follow if `known` or `read` involved fallbacks, because the write may still be on a fallback that has not handed it
+   * over.
    */
   judge(known: Knowledge, read: Knowledge, ofAll: boolean): ReadVerdict {
     if (read.vector.dominates(known.vector)) return "shows-enough";

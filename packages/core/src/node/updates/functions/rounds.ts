@@ -53,8 +53,9 @@ type Check = (reply: Reply<undefined>) => (() => void) | undefined;
 
 const UNREAD: ReadResult = { merged: undefined, needed: 0, received: 0, fallbacks: 0 };
 /**
- * Estimates a function's work as this multiple of the size of its key's state, to guess whether it needs a worker. If a
- * function turns out heavier, it is put off to a second round.
+ * A function that is too much work for the event loop must run in a worker process, which is started before the round.
+ * To guess cheaply whether a function may need one, its work is estimated as this multiple of the size of its key's
+ * state. If the guess was too low, the round does not run the function, and a worker runs it for the next round.
  */
 const WEIGHT_OF_STATE = 4;
 /** Stops a round's write if no function has created a version. No caller sees this failure. */
@@ -316,10 +317,11 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
 /**
  * Whether all owners must be asked for an earlier attempt of the call. That is so for a possible retry.
  *
- * It is also so for every update over HTTP that has an idempotency key. Unlike the client library, an HTTP caller
- * cannot say whether an earlier attempt may have taken effect, so the owners must know that. The query tells them that
- * this attempt has begun (recent-searches.ts). If this node then fails, another owner does not reject the retry of an
- * update that this node may have applied.
+ * It is also so for every update over HTTP that has an idempotency key. An update that has missed a concurrent write is
+ * normally rejected, and its caller makes the change again. That would make the change twice if an earlier attempt had
+ * taken effect. The client library says when that is possible, but an HTTP caller cannot. So the owners remember this
+ * query as a sign that an attempt has begun (recent-searches.ts). If this node then fails, the owner that gets the
+ * retry sees that sign, and does not reject it.
  */
 function asksOwners({ operation, judgesAttempt }: Call): boolean {
   return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);

@@ -52,11 +52,15 @@ export class Settling {
 
   /**
    * Finds out which writes of the key all owners have. A counter (a number in the value whose increments are summed)
-   * can drop its receipts of those writes, because no retry of them runs any more.
+   * keeps a receipt of each increment, and can drop the receipts of those writes: a future retry of one is recognized
+   * at any owner, and is not applied again.
    *
-   * It asks the owners for their states, and also the nearest fallbacks. Those may hold a version from a retry that has
-   * run already, which must be merged while the receipt still exists. It calls `done` without a result if the key's
-   * state, `found`, has too few receipts to make asking worthwhile, or if a member's state is missing.
+   * But a retry may have been applied already, and its version may so far be only on a fallback. That version must be
+   * merged while the counter still has the receipt, or the increment would count twice. So this method fetches the
+   * states of the nearest fallbacks as well as those of the owners.
+   *
+   * It calls `done` without a result if the key's state, `found`, has too few receipts to make asking worthwhile, or if
+   * a member's state is missing.
    */
   ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
     if (found === undefined || !this.isDue(request, found.state)) return done();

@@ -87,9 +87,10 @@ export const NOTHING_TO_FOLLOW = fail("condition-failed", "the write that this o
 
 export class VersionsRound {
   /**
-   * The dots of the versions that updates of documents have created in this round. A metric counts the updates that
-   * were concurrent with another write (merged-updates.ts). No such write is known for these updates yet, but one may
-   * still arrive from another member. An update that the metric has counted already is left out.
+   * The dots of the versions that updates of documents have created in this round. They are collected for a metric that
+   * counts the updates which were concurrent with another write (merged-updates.ts). Such a write may still arrive from
+   * another member, and the updates are then recognized by these dots, and counted. An update that is already known to
+   * be concurrent with a write is counted at once, and is not listed here.
    */
   readonly updates: Dot[] = [];
   /**
@@ -238,8 +239,10 @@ export class VersionsRound {
       // never got the refusal, and cannot know whether the update was stored. Such a retry is applied, and merged with
       // the concurrent write (I621).
       //
-      // Over HTTP, even an attempt that may be a retry can be refused, and its caller then runs the change again. That
-      // refusal does leave a receipt, because an earlier attempt may still be on its way, and must be refused as well.
+      // An HTTP caller differs, because it may not say whether its request is a retry. Such a request is refused like a
+      // first attempt, unless an owner knows that another attempt has begun, and the caller then runs the change again.
+      // That refusal does leave a receipt, because an earlier attempt may still be on its way, and must be refused as
+      // well.
       const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
       if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
@@ -360,10 +363,12 @@ export class VersionsRound {
   }
 
   #contextOfRepeat(call: Call): CausalContext {
-    // Find the version that the call's earlier attempt has created, to build that attempt's causal context. A counter
-    // also keeps short hashes of its increments' operation ids in its change record (`call.receipt`), but they are left
-    // out of this search. Such a hash has no dot, so a match could only name the counter's current version. A context
-    // for that version would cover later writes that the client has not seen.
+    // The call is a retry of a write that has taken effect, and its client needs the causal context that the lost
+    // response had. To build that context, find the dot of the earlier attempt's version in its receipt.
+    //
+    // For an increment, `call.receipt` is a short hash of the operation id, which the counter keeps in its change
+    // record. Do not search by that hash. It is stored without a dot, so a match could only name the counter's current
+    // version, and a context for that version would cover later writes that the client has not seen.
     const earlier = this.#earlier({ ...call, receipt: undefined });
     const seen = call.seen?.context ?? EMPTY_CONTEXT;
     if (earlier.kind !== "done" || !this.#state.vector.covers(earlier.receipt.dot)) return seen;
@@ -428,12 +433,13 @@ export class VersionsRound {
   }
 
   /**
-   * Creates all the versions that the call's function has returned, or none of them (I600). Returns the signed causal
-   * context for the call's response, which decides what the client's next write replaces.
+   * Creates all the versions that the call's function has returned, or none of them (I600). A function may return
+   * several versions, for example one for each value of a conflict that stays open. Each has its own `replaces`, the
+   * causal context that says which existing versions it replaces.
    *
-   * That context covers the last of the new versions, and each other one that was written with the same causal context
-   * (`replaces`) as the last. A version that the function has written on top of something else is left out, so the
-   * client's next write does not replace it.
+   * Returns the signed causal context for the call's response, which decides what the client's next write replaces.
+   * That context covers the last of the new versions, and the other new versions that have the same `replaces` as the
+   * last. It leaves out new versions with a different `replaces`, so those stay as siblings of the client's next write.
    */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
     let state = this.#state;
