@@ -18,7 +18,11 @@ import { FACT_VERSION, factProblem, isKnownVersion, linkPrefix, NARROW_TERMS_VER
 const NO_LINKS: readonly SiteLink[] = [];
 
 export class LinkFacts {
-  /** The newest value of each fact. */
+  /**
+   * Each part of the configuration of a link to another site is gossiped as a fact, and several members may have
+   * published different values for it. This map has the encoded value with the highest timestamp, by the fact's key
+   * (`fact/link/ID/PART`).
+   */
   readonly #newest = new Map<string, { readonly stamp: Stamp; readonly value: Uint8Array }>();
   readonly #parts = new Map<string, Partial<SiteLink>>();
   readonly #links = new Map<string, SiteLink>();
@@ -29,8 +33,9 @@ export class LinkFacts {
    */
   #narrowCalls: ReadonlyMap<string, SiteLink> | undefined;
   /**
-   * A cache for `successorOf`, by the link's id, because that is called periodically for every link. It is cleared
-   * whenever a link changes.
+   * Two links to other sites can exclude each other, for example if they have the same name. The one that is used is
+   * then the other's *successor*. This map caches each link's successor, if it has one, by the link's id, because
+   * `successorOf` is called periodically for every link. It is cleared whenever a link changes.
    */
   readonly #successors = new Map<string, SiteLink | undefined>();
   readonly listeners = new Set<() => void>();

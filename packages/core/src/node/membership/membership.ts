@@ -139,9 +139,9 @@ export class Membership {
     const former = this.memberTable.addressOfInstance(identity.instance)?.address;
     this.#started = true;
     this.#addresses = addresses;
-    // Gossip this node's current address, but store it only once another member has been in contact. Until then the
-    // disk keeps the previous address, so that after a further restart the node still knows it. If members have swapped
-    // their addresses, that is where it finds the others.
+    // Gossip this node's current address, but do not store it until another member has been in contact. So if the node
+    // restarts before that, its disk still has its previous address. It may need that address to find the cluster: if
+    // members have swapped addresses, another member now listens there.
     store.say(facts.addressKey, this.#ownAddressFact());
     if (environment.access.memberKey !== undefined && store.gossip.get(identity.instance, facts.proofKey) === undefined)
       store.publish(facts.proofKey, facts.YES, () => {});
@@ -158,9 +158,10 @@ export class Membership {
     // only changes.
     for (const { instance } of this.memberTable.members())
       if (instance !== identity.instance) this.#heardRing(instance);
-    // A changed address is stored only after contact with another member, so that the disk keeps the previous one until
-    // then. A node's very first address replaces none, and is stored at once. It may be needed soon: if two members
-    // swap their addresses at a restart, each finds the other only by trying its own former address.
+    // If two members swap their addresses at a restart, each finds the other only by connecting to its own previous
+    // address, which it reads from its disk. So a node stores its very first address at once, to have it for such a
+    // restart. A changed address is stored only after contact with another member, because it overwrites the previous
+    // one.
     if (former === undefined) store.publish(facts.addressKey, this.#ownAddressFact(), () => {});
     this.#options.scope.start(this.#gossip(former === addresses.address ? undefined : former));
   }

@@ -152,8 +152,10 @@ export class SiteNames {
   }
 
   /**
-   * Whether a site name that was learned over one link may be passed on over the link in the first argument. That is
-   * only so if the two are different links that replicate some of the same keys.
+   * Linked sites tell each other to which site each node belongs, so that readers can be told which site wrote a
+   * version. Returns whether such a report, which has arrived over `link`, should be passed on over the link with this
+   * `id`. It should if these are different links that replicate some of the same keys, because only then can the node's
+   * versions travel on from one to the other.
    */
   #concerns({ id, terms }: SiteLink, { link }: Naming): boolean {
     const other = link === id ? undefined : this.links.get(link)?.terms;
@@ -172,12 +174,14 @@ export class SiteNames {
   }
 
   /**
-   * Linked sites tell this one to which site each of their nodes belongs. This is called when that has been said about
-   * one node over two links: earlier as `known`, and now as `heard`. Returns whether `known` may stay. It may not if
-   * its link was removed.
+   * Linked sites report to this site which site each node belongs to. This method is called when there are two reports
+   * about one node: the stored one (`known`), and one that has just arrived (`heard`). It returns false if the stored
+   * report has lost its validity, so that a report from another link replaces it. There are two such cases:
    *
-   * A site is named after the link to it, so a site with two links, such as `hq` and a read-only `hq-prices`, has two
-   * possible names. The name from the link that is not read-only is preferred.
+   * - The link over which `known` arrived has been removed.
+   * - `known` arrived over a read-only link, and `heard` over a two-way link, from equally far away. A site is named
+   *   after the link to it. So a site with the links `hq` and a read-only `hq-prices` has two possible names, and `hq`
+   *   is preferred.
    */
   #stands(known: Naming, heard: Naming): boolean {
     const old = this.links.get(known.link)?.terms;

@@ -76,8 +76,9 @@ export class Format2Records {
  * In data directories of format 2, a key's state ends with a list of earlier writes (*past operations*). Returns the
  * state `body` without that list, or undefined if it has no such list or is malformed.
  *
- * The list is simply dropped, rather than stored in a version as the writes that this version has replaced. Two
- * replicas may have different lists, and would then store different bytes for the same dot (I5).
+ * The current format keeps such deduplication records inside a version, but the list is not moved there. Two replicas
+ * may have different lists for the same version. After the move, they would have different bytes under the same dot,
+ * which must identify exactly one version (I5).
  */
 function withoutPastOperations(primitives: Primitives, body: Uint8Array): Uint8Array | undefined {
   try {

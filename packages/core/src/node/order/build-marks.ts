@@ -22,12 +22,15 @@ const markKinds = ["reached", "built", "retired", "damaged", "begun"] as const;
 
 export interface BuildMark {
   /**
-   * `counted` and `index` say which secondary index this record of a build's progress is about. `index` is the index's
-   * ID. `counted` identifies its bucket, by the name under which the node counts that bucket's records (`countedAs`):
-   * the bucket's name, with a suffix if it is ordered or strongly consistent. Both are empty if the record is about the
-   * entries of the sorted index that belong to no secondary index.
+   * The bucket of the secondary index whose build this record describes. It is the bucket's name, with a suffix if the
+   * bucket is ordered or strongly consistent (`countedAs`). Empty if the record is about the entries of the sorted
+   * index that belong to no secondary index.
    */
   readonly counted: string;
+  /**
+   * The ID of the secondary index whose build this record describes. Empty if the record is about the entries of the
+   * sorted index that belong to no secondary index.
+   */
   readonly index: string;
   readonly kind: (typeof markKinds)[number];
   readonly hash: bigint;
@@ -37,9 +40,9 @@ export interface BuildMark {
 export interface FoundMarks {
   readonly marks: readonly BuildMark[];
   /**
-   * `marks` say how far each index has been built, and are stored in the sorted index itself. This is the store's count
-   * of how often it has lost the sorted index to damage (`Storage.orderLosses`), at the time when they were read. If
-   * the count has grown since, the indexes must be built again, whatever `marks` say.
+   * How often the store had lost the sorted index to damage (`Storage.orderLosses`) when the saved progress of the
+   * index builds (`marks`) was read. If the store's count has grown since, that progress is void, and all indexes must
+   * be built again.
    */
   readonly losses: number;
 }

@@ -139,8 +139,9 @@ export class Builds {
   }
 
   /**
-   * Returns the bucket's indexes, after comparing them with its current definitions. It creates a build for each new
-   * index, and retires the builds of indexes that are no longer defined.
+   * Returns the bucket's secondary indexes, after bringing them into line with its current definitions. Each new index
+   * gets a `Build`, which tracks how far it has been built. An index that is no longer defined is flagged as `retired`:
+   * writes stop maintaining it, and a background job removes its entries.
    */
   of(bucket: string): BucketIndexes {
     const { environment, buckets, indexesOf } = this.#options;

@@ -23,10 +23,12 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  */
 const MERGE_VERSION = 4;
 /**
- * The version in the ID by which members name an index in queries to each other. Unlike `MERGE_VERSION`, it stays the
- * same when the merge changes, so that finds work during a rolling upgrade. That is safe because the coordinator
- * verifies every match, whichever release computed its entry. Raise it only when the same value loses index keys, or
- * gets different ones.
+ * The version that goes into the ID by which members name an index in their queries to each other. It stays the same
+ * across releases where possible, so that finds work during a rolling upgrade.
+ *
+ * A release that only merges siblings to a different value need not raise it, because the coordinator verifies every
+ * match, whichever release computed the index entry. Raise it only if a release computes other index keys from the same
+ * JSON value, or omits some that earlier releases computed.
  */
 const PEER_VERSION = 1;
 const PLACE_IN_LIST = /^(?:0|[1-9]\d*)$/;

@@ -115,11 +115,13 @@ export class EntryWriter implements EntriesToKeep {
   }
 
   /**
-   * Returns a `begun` mark for each secondary index whose build has saved no progress yet. That is an entry which only
-   * records that the index exists on disk, and it is stored together with the write's own entries.
+   * Returns a record that says "this index has entries on disk" (a `BuildMark` of the kind `begun`) for each secondary
+   * index whose build has saved no progress yet. The records are encoded for the sorted index, and are stored in the
+   * same batch as the index entries of the current write.
    *
-   * After a restart, a node knows which indexes it has on disk only from such marks, or from saved progress. Without
-   * either, the write's entries would never be removed if the index is dropped while the node is down.
+   * If an index is dropped while this node is down, the node must remove its entries after the restart. The bucket's
+   * settings then no longer name the index, so the node learns of it only from such a record, or from saved progress.
+   * Without either, the entries would stay forever.
    */
   #firstMarks(kept: BucketIndexes["kept"]): Uint8Array[] {
     const unmarked = kept.filter(({ build }) => build.progress === undefined);

@@ -2,12 +2,15 @@
  * Decides which records get the entries in the sorted index by which lists of keys, scans and range queries find them
  * (decision 72).
  *
- * An owner may leave out a record that has no visible value. That is safe: if another owner lists the item, the
- * coordinator reads it individually.
+ * An owner may leave out a record that has no visible value, such as a tombstone. If another owner has missed the
+ * delete and lists the item, the owners' responses differ. The coordinator then reads the item like a GET, which finds
+ * the tombstone.
  *
- * Two kinds of records are also tracked in the index's space `dead`, because whether they are listed may change without
- * a write: tombstones of registers that may not be committed yet, and records that were left out because they have
- * expired.
+ * Two kinds of records are also tracked in the index's space `dead`, because whether they must be listed can change
+ * although no client writes them:
+ *
+ * - A register's tombstone stays listed until this node has confirmed that a majority has committed the delete.
+ * - A record that was left out because it had expired must be listed again if the clock goes back.
  */
 import { Writer } from "../../base/bytes.js";
 import { slashOf, type KeyId } from "../../base/key-id.js";

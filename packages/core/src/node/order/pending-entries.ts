@@ -18,9 +18,10 @@ import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 
 /**
- * A reusable reader that takes the fields of a simple state, such as a single version, directly from its bytes. Deletes
- * and writes with a TTL get their entries for expiry and garbage collection from this file. They take the fast path,
- * which avoids decoding states, so this reader is used to avoid that here too.
+ * A reusable reader that takes the fields of a simple state, such as a single version, directly from its bytes. Every
+ * delete and every write with a TTL needs an entry in the sorted index that says when its record can be
+ * garbage-collected. Those writes are on the fast path, so the time is found with this reader, and not by decoding the
+ * state.
  */
 const plain = /* @__PURE__ */ new PlainState();
 
@@ -72,13 +73,14 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
 }
 
 /**
- * Adds the index entries that make the garbage collector remove expired `values` from a record that itself has to stay,
- * which frees their bytes early. No entry is needed for values that expire at `goesMs` or later, when the whole record
- * is removed anyway.
+ * Adds to `entries` the entries for the sorted index's space `due` that tell the garbage collector when to remove
+ * expired `values` from a record that itself has to stay. That frees their bytes early. No entry is needed for values
+ * that expire at `goesMs` or later, when the whole record is removed anyway.
  *
  * An edit of a JSON value can have its life extended by a concurrent edit at a linked site, so it may be removed only
- * once that site's edits have arrived. Other values need not wait for that. The two kinds therefore go into different
- * *lanes*, sections of the index's space `due` that the garbage collector reads separately.
+ * once that site's edits have arrived. The collector reads each *lane*, a section of that space, in the order of time,
+ * and stops at the first entry that must wait. So edits have a lane of their own, where they do not hold up other
+ * values.
  */
 function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: number, entries: Uint8Array[]): void {
   for (const lane of [lanes.value, lanes.edit]) {

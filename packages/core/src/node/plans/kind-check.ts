@@ -29,12 +29,13 @@ export function kindRefusal(
     return unconfirmed(fail(via === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
   }
   // The key's id encodes another kind of bucket (consistent, ordered or neither) than the bucket has. That is not the
-  // client's mistake if a node has built the id, before it had heard of the bucket's creation or deletion. A retry will
-  // then succeed. A node has built the id if:
+  // client's mistake if a node has chosen the kind, before it had heard of the bucket's creation or deletion. A retry
+  // will then succeed. A node has chosen the kind if:
   //
   // - the request came over HTTP or the DynamoDB API, or was forwarded by another member, or
-  // - the id is wrong only about whether the bucket is ordered. It is the node that adds the empty sort key to a
-  //   client's key in an ordered bucket.
+  // - the id is wrong only about whether the bucket is ordered. A client that sends a key without a sort key does not
+  //   know whether the bucket is ordered. The node decides that: in an ordered bucket, it turns the id into that of the
+  //   item whose sort key is the empty string.
   if (via === "http" || via === "dynamodb" || via === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
   // The client has addressed a strongly consistent bucket as an eventually consistent one. The usual error code for a

@@ -141,9 +141,12 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
     },
     patch: patch?.value,
     // If an HTTP caller has not said whether this is its update's first attempt (`unknown`), the update must be treated
-    // as a possible retry. The flag `maybeRetry` is set only now, by the node that plans the write. The node that
-    // received the HTTP request must not set it before forwarding the command, because an owner of release 0.5 that saw
-    // the flag would skip checking whether the update has missed a newer version.
+    // as a possible retry. The flag `maybeRetry` is set only in the plan, and not in the command, which may be
+    // forwarded to an owner of release 0.5.
+    //
+    // An update that has missed a newer version is normally refused, so that its caller runs the change again. Release
+    // 0.5 never refuses a flagged update for that reason, because an earlier attempt may have made the change already.
+    // It would thus skip the check for these first attempts too.
     operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
     judgesAttempt: http?.attempt !== undefined,
     context: following?.token ?? context,

@@ -79,8 +79,9 @@ interface Patience {
   readonly isWatched: boolean;
   readonly isWrite: boolean;
   /**
-   * Whether all requests of the key should meet at the owner to which this one is forwarded, as the requests of a
-   * document do.
+   * Whether this is a request of a document. All requests of a document are routed to the same owner, so that its
+   * writes run one after another and create no siblings. Such a request therefore stays with its owner for as long as
+   * that owner responds.
    */
   readonly hasRole: boolean;
 }
@@ -329,8 +330,10 @@ export class Forwarding {
     // when the current one is judged slow, so such a read is not hedged before that.
     const { rank } = promptness;
     const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
-    // A document's request gives up on its owner as soon as that is silent or its connection is down. Any other request
-    // needs more evidence, since it moves on to the next owner anyway after a fixed time (`patienceMs`).
+    // `hasRole` is set for a read or write of a document, which has no timer that moves it on to the next owner. So it
+    // gives up on an owner as soon as that owner is silent, or the connection to it is down. Any other request moves on
+    // anyway after a fixed time (`patienceMs`). Before that, a silent owner counts as gone only if other members
+    // respond much faster (`isLate`).
     const isGone = (): boolean =>
       hasRole ? promptness.isSilent || promptness.line.isDown() : promptness.isSilent && promptness.isLate;
     return promptness.until(() => isGone() || (!isWrite && isBehind() && slowMembers.judge.takeHedge()), askNext);

@@ -103,8 +103,9 @@ export class PutDriver<T> implements StoreListener {
   /** How the write to this node's own disk has ended; undefined until it has. */
   #ownStatus: StoredStatus | undefined;
   /**
-   * Whether this node's copy is on disk, but does not count toward W yet, because this node is new and no other owner
-   * has confirmed its assignment (see `#count`).
+   * Whether this node's copy is on disk, but does not count toward W yet. A node that has just joined may have an
+   * outdated assignment of the partition, and so may wrongly take itself for an owner. Reads would not look for the
+   * write here. So its copy counts only once another owner has accepted a request with the same epoch (see `#count`).
    */
   #isOwnCopyUncounted = false;
 
@@ -124,8 +125,9 @@ export class PutDriver<T> implements StoreListener {
   #isQuorumOverdue = false;
 
   /**
-   * Registers the write as in flight until it finishes. No tombstone is removed meanwhile that the state could predate,
-   * because the state would bring the deleted value back.
+   * Registers the write as in flight until it finishes. The key's state that this write sends to other members may be
+   * older than a delete that happens meanwhile. If that delete's tombstone were removed before the state arrives, the
+   * deleted value would come back. So the removal of tombstones waits for registered writes.
    */
   readonly #inFlight: InFlightEpoch;
   /**

@@ -55,7 +55,10 @@ export class PutHints {
     this.owners = [...this.owners, ...added];
   }
 
-  /** The write will need no further hint. */
+  /**
+   * Must be called once, when the write has finished and will add no further hint. Until then, this node keeps its
+   * records of the key's partition even if it stops being an owner, because a hint needs the record.
+   */
   close(): void {
     this.hints.release(this.key.partition);
   }

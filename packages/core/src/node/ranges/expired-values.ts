@@ -53,9 +53,11 @@ export class ExpiredValues {
    */
   #latestMs = Infinity;
   /**
-   * A record that was taken out of the sorted index as expired is alive again if the clock goes back. The index keeps
-   * one entry for each such record, sorted by expiry time, and {@link check} reads those entries to find the live ones.
-   * These are the callbacks of the queries that wait for that read. Undefined if no such read is running.
+   * The callbacks of the queries that wait for the running {@link check}, or undefined if none is running.
+   *
+   * A record that has expired loses the index entries by which queries find it, but is alive again if the clock goes
+   * back. The check looks for such records. It finds them in a separate space of the sorted index, which lists them by
+   * expiry time, and which queries do not read.
    */
   #waiting: ((isListed: boolean) => void)[] | undefined;
   #isRelisting = false;

@@ -73,8 +73,9 @@ export interface Source<Candidate> {
    */
   prepare?(candidates: readonly Candidate[], from: number, wanted: number, done: () => void): void;
   /**
-   * Returns the candidate's item if that is available without a read, null if the candidate is known not to belong on
-   * the page, and undefined if it must be read.
+   * `candidate` names an item that the owners have listed as possibly belonging on the client's page of results.
+   * Returns that item if it is available without a read, null if it is known not to belong on the page, and undefined
+   * if it must be read.
    */
   known(candidate: Candidate): Item | null | undefined;
   /**
@@ -83,8 +84,9 @@ export interface Source<Candidate> {
    */
   confirms(candidate: Candidate, item: Item): boolean;
   /**
-   * Whether the candidate should be skipped, because an item that is already on the page (see {@link taken}) has the
-   * same key.
+   * Whether an item that the owners have listed (`candidate`) should be skipped, because its key is already in the
+   * results (see {@link taken}). In an ordered bucket, many items share one key and differ in their sort keys, but a
+   * list of the bucket's keys must name each key only once.
    */
   isRepeat?(candidate: Candidate): boolean;
   taken?(candidate: Candidate): void;

@@ -61,8 +61,9 @@ export class PageWriter {
   readonly #jumps: boolean;
   readonly #untilMs: number;
   readonly #fromDisk = new Map<Uint8Array, { readonly held: Held; readonly isFlushed: boolean }>();
-  /** How many more items the response may take. `#bytes` is the same for its size. */
+  /** How many more items the response may take. */
   #items: number;
+  /** How many more bytes the response may take. */
   #bytes: number;
   #dead = 0;
   #deadInRow = 0;
@@ -296,9 +297,12 @@ export class PageWriter {
   }
 
   /**
-   * Skips a key that the sorted index lists although its record is absent or should not be listed, and has its index
-   * entries repaired. Either the record has changed since the index was read, or it has replaced a damaged record,
-   * whose entries stay behind.
+   * Skips a key that the sorted index lists although its record is absent or should not be listed, and has the key's
+   * index entries repaired.
+   *
+   * Either the record has changed since the index was read, or the entries are left over from a damaged record. A write
+   * finds the entries to remove by computing them from the record that it replaces, which is impossible if that record
+   * is damaged.
    */
   #passStale(key: KeyId): void {
     const { deleted, order } = this.parts;

@@ -142,10 +142,13 @@ export class AssignmentDriver {
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
     const isMember = (name: string): boolean => memberTable.isMember(name);
-    // A partition's assignment may name an owner that this node does not know. That owner may be gone, or this node may
-    // have missed its join. Only if all members have the same membership events as this node is a missed join ruled
-    // out. So all members must then confirm the next step in the partition's change of owners (`needsAll`), and not
-    // only the old and new owners.
+    // A partition's assignment may name an owner that this node does not know. If that owner is gone, the change of
+    // owners can go on without it. But if this node has only missed its join, the owner may still be serving the
+    // partition, and must take part.
+    //
+    // So all members must then confirm the current step of the change (`needsAll`), and not only the old and new
+    // owners. Each confirmation shows that its sender has the same membership events as this node, so together they
+    // rule out a missed join.
     const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     return (partition) => {

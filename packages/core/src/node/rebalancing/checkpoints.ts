@@ -49,7 +49,10 @@ export class Checkpoints {
     storage.scanMeta(metaPrefix, read, () => done(checkpoints));
   }
 
-  /** The writes that remove all checkpoints from disk. */
+  /**
+   * Passes `done` the metadata writes that delete the saved progress of all partition transfers from disk, so that each
+   * transfer starts again from the beginning.
+   */
   static removals(storage: Storage, done: (meta: readonly MetaWrite[]) => void): void {
     const meta: MetaWrite[] = [];
     const remove = (name: string): number => meta.push({ name, value: undefined });

@@ -84,7 +84,11 @@ export class Rebalancing {
     return new TransferSource(this.#options, partition, from).run();
   }
 
-  /** A member reports which assignments it has and which partitions it has merged. */
+  /**
+   * Called when a member reports which assignments it has on disk, and which partitions it has finished fetching as a
+   * new owner. The report is passed to the part that leads changes of owners, which may be waiting for it to take the
+   * next step.
+   */
   heard(instance: number, said: MessageOf<"owners-seen">): void {
     this.#driver.heard(instance, said);
   }

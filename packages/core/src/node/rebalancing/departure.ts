@@ -51,7 +51,10 @@ export class Departure {
   isRemoved = false;
   readonly #options: DepartureOptions;
   readonly #scope: Scope;
-  /** The scope of the task that takes this member out of the cluster. Undefined unless the member is leaving. */
+  /**
+   * The handle (`Scope`) by which the task that takes this member out of the cluster can be cancelled. Undefined unless
+   * the member is leaving.
+   */
   #leaving: Scope | undefined;
   #recallClients: (() => void) | undefined;
   /**
@@ -100,8 +103,9 @@ export class Departure {
     const { environment, sweeper, dismissClients, onDeparted } = this.#options;
     yield* this.#until("its partitions and hints to reach other members", () => this.#ownsNothing());
 
-    // Make the sweeper, which deletes this node's copies of keys that it does not own, check all partitions again. It
-    // may have kept a copy because a hint for it was being written, and a full disk may then have refused that hint.
+    // Make the sweeper, which deletes this node's copies of keys that it does not own, check all partitions again. The
+    // sweeper may have kept a copy because a hint for it was being written, and handoff would deliver it. If a full
+    // disk has then refused that hint, nothing would pass the copy on to the owners before this member leaves.
     sweeper.placementsChanged(Array(environment.identity.partitions).keys());
     const isEmpty = (): boolean => this.#ownsNothing() && sweeper.isDone;
     yield* this.#until("other members to confirm its copies", isEmpty);

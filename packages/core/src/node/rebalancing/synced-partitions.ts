@@ -61,7 +61,10 @@ export class SyncedPartitions {
     this.#restored.delete(partition);
   }
 
-  /** Marks the partition as not merged. Returns whether that is a change, which must then be stored. */
+  /**
+   * Records that this node may lack data of the partition, and so must fetch it from the other owners before it can
+   * report a key as absent. Returns whether that is a change, which the caller must then store.
+   */
   delete(partition: number): boolean {
     return this.#synced.delete(partition) || this.#restored.delete(partition);
   }

@@ -37,7 +37,10 @@ interface Merge {
    * fetches the partition only because it may have lost data.
    */
   readonly epoch: number;
-  /** Whether this node already serves reads of the partition while it is still fetching it, and so may lack writes. */
+  /**
+   * Whether this node is already one of the owners that reads ask, although it is still fetching the partition and may
+   * lack writes. Its responses do not count toward a read quorum until it has finished.
+   */
   readonly isSyncing: boolean;
   /** The members from which this node has yet to fetch the whole partition, by name, each with its transfer. */
   readonly missing: Map<string, { readonly source: TransferSource; readonly scope: Scope }>;
@@ -49,8 +52,8 @@ interface Merge {
   readonly fewerMissing: Signal;
   readonly sinceMs: number;
   /**
-   * The scope of the task that fetches the partition, and the parent of the scopes of its transfers from the individual
-   * members. Stopping it cancels all of them.
+   * The handle (`Scope`) by which the fetching of this partition can be cancelled. Stopping it also cancels the
+   * transfers from the individual members, which run in its child scopes.
    */
   readonly scope: Scope;
 }
@@ -90,7 +93,10 @@ export class Transfers {
     this.#queue = new TransferQueue(scope);
   }
 
-  /** The number of partitions for which reads use this node although it may lack writes. */
+  /**
+   * The number of partitions that this node is still fetching although it is already one of the owners that reads ask,
+   * for example after it has lost data. Its responses for them do not count toward a read quorum yet.
+   */
   get partitionsSyncing(): number {
     let count = 0;
     for (const { isSyncing } of this.#merges.values()) if (isSyncing) count++;
@@ -169,9 +175,10 @@ export class Transfers {
     const { environment, table, synced } = this.#options;
     const record = table.record(partition);
     if (record.epoch !== epoch || record.phase !== COPYING) return false;
-    // The set `synced` has the partitions that this node has completely fetched, and loses a partition when the node
-    // stops owning it. So if this node is a new owner and the set has the partition, it was fetched for the change of
-    // owners with this `epoch`.
+    // Whether this node has fetched the partition for the current change of owners. For a new owner, it is enough to
+    // look in `synced`, the set of partitions that this node has completely fetched. A partition leaves that set when
+    // the node stops owning it, so a new owner cannot have it there from an earlier time. An old owner can, so for it
+    // the epoch of its last fetch is compared.
     const isNew = !record.from.includes(environment.self);
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
   }

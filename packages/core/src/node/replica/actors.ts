@@ -53,9 +53,12 @@ export interface BootRecord {
   readonly witnesses?: readonly number[];
   /**
    * Whether the data directory comes from a release that stored no secret `key`, so that the key was only created at
-   * this start. Normally a process that claims to be a later start of this node must sign its claim with that key. But
-   * an earlier copy of this directory has created a different key, so such a claim cannot be verified, and is believed.
-   * This field is not stored.
+   * this start. This field is not stored.
+   *
+   * A node exits if it hears that another copy of its directory was started later, because its own data is then
+   * outdated. Normally it demands that this claim is signed with the key. But a copy that was made before the key
+   * existed has created a different key, so a true claim would fail that check. With this flag, the claim is therefore
+   * believed without it.
    */
   readonly isKeyNew?: boolean;
 }
@@ -190,9 +193,12 @@ export class Actors {
 
   /**
    * Called when the other members have confirmed that they know no later start of this node, so the data directory is
-   * not an old copy. Until now, the serial numbers (births) of new actors were counted from a large random number, to
-   * differ from those of a copy. The caller may pass a small random number as `from`, from which births are then
-   * counted instead, because small integers are cheaper in V8.
+   * not an old copy.
+   *
+   * Until now, the serial numbers (births) of new actors were counted from a large random number, so that no process on
+   * a duplicate of this directory would create the same actors. If `from` is given, they are now counted from that
+   * smaller number, because small integers are cheaper in V8. A node with links to other sites passes undefined: over a
+   * link, its writes could still meet those of a duplicate of the whole cluster.
    */
   proven(from: number | undefined): void {
     if (this.#provisionalFrom === undefined) return;
@@ -204,9 +210,10 @@ export class Actors {
   }
 
   /**
-   * Called when another member's process is found to have been running since before this node's last stop. This node is
-   * then not part of a second cluster that was started from copies of all data directories. So no copy of this node
-   * uses its earlier actors, and it may go on using them.
+   * Called when another member's process is found to have been running since before this node's last stop. In a second
+   * cluster that was started from copies of all data directories, every process would be new. So this node is in the
+   * original cluster, and may go on using the actors of its earlier starts. A copy of it in a second cluster never
+   * meets such a process, and so never uses those actors.
    */
   witnessed(): void {
     this.#mayHaveTwin = false;

@@ -21,14 +21,18 @@ const BLOCKS_MAX = 2 ** 19;
  */
 const NEAR = 48;
 /**
- * A binary delta describes a new byte string by ranges that it copies from another one, the *base*. The encoder often
- * finds the next range by assuming the same distance between the two strings' offsets as for the last range. In a list
- * of similar elements, it can thus keep copying short ranges from the wrong elements.
+ * A binary delta describes a new byte string by ranges that it copies from another one, the *base*. This is how many
+ * bytes of the new string the encoder looks up in a hash table of the base when it checks its alignment.
  *
- * So after every `STRETCHES_UNCHECKED` ranges, it looks up the next `AHEAD` bytes of the new string in a hash table of
- * the base's contents, and corrects that distance by the first match.
+ * The encoder guesses that each range is shifted by as much as the previous one: if offset 100 matched offset 120 of
+ * the base, it tries 170 for 150. In a list of similar elements, a guess that is off by one element still gives short
+ * matches, so the encoder would keep it. The check replaces the guess by the shift of the first match in the table.
  */
 const AHEAD = 256;
+/**
+ * After this many ranges that a delta copies from its base, the encoder checks that it is still comparing the right
+ * places of the two byte strings (see `AHEAD`).
+ */
 const STRETCHES_UNCHECKED = 16;
 
 /**

@@ -23,11 +23,13 @@ export class DamagedKeys {
   now = 0;
 
   /**
-   * Registers a damaged record. `now` is a counter of the damaged records that were rewritten, and `began` is its value
-   * at the start of the read or scan that found this damage.
+   * Registers that a read or a scan has found a key's record damaged. This class numbers the repairs of damaged
+   * records, and `began` is the latest such number (the field `now`) at the time when that read or scan started.
+   * Returns:
    *
-   * Returns `new` if the damage must be reported, `known` if it was reported and the record is still damaged, and
-   * `over` if it was reported and the record has been rewritten since.
+   * - `known` if the damage was reported before, and the record has not been repaired.
+   * - `over` if the record's repair has a number above `began`. The scan has then seen the old damage, which is gone.
+   * - `new` otherwise. The damage must be reported.
    */
   found(hash: bigint, began: number): "new" | "known" | "over" {
     const writtenAt = this.#writtenAt.get(hash) ?? 0;

@@ -51,11 +51,9 @@ const KIB = 1_024;
  * values are saved.
  */
 const PARTITIONS_MAX = limits.partitionsMax - 1;
-/**
- * How often this node looks for saved copies of overwritten values that are too old to keep. `REMOVE_AT_ONCE` limits
- * how many of them are removed in one batch.
- */
+/** How often this node looks for saved copies of overwritten values that are too old to keep. */
 const REMOVE_EVERY_MS = 60_000;
+/** The most saved copies of overwritten values that are removed in one batch. */
 const REMOVE_AT_ONCE = 1_024;
 const NOTHING: readonly RecordWrite[] = [];
 
@@ -143,10 +141,11 @@ export class OverwrittenValues {
 
   /**
    * Returns the writes that save a copy of a key's record `before` in this node's history of overwritten values, so
-   * that a person can restore them. Unlike {@link keep}, this handles a state with any number of versions.
+   * that a person can restore its values. Unlike {@link keep}, this handles a state with any number of versions.
    *
-   * The record is saved only if the new state `after` lacks one of its unexpired values, and this node accepted that
-   * value from the client, or acts for the member that did.
+   * The record is saved only if the new state `after` lacks one of its unexpired values, and this node is the one
+   * replica that must save that value. That is the node that accepted the value from the client or, if that node is not
+   * an owner, the partition's first owner.
    */
   keepMissing(key: KeyId, before: LocalRecord, after: Uint8Array): readonly RecordWrite[] {
     const { states, environment, modeOf, placements } = this.#options;
@@ -276,7 +275,7 @@ export class OverwrittenValues {
    * they belong to another key with the same hash, or if they are not of the requested `kind`: either overwritten under
    * last-write-wins, or discarded from a conflict.
    *
-   * @throws MalformedError
+   * @throws MalformedError if `value` is damaged so that it cannot be decoded.
    */
   #versionsIn({ kind, hash, check }: PastOf, value: Uint8Array, nowMs: number): readonly Sibling[] {
     const { environment, states } = this.#options;

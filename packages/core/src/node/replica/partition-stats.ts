@@ -53,8 +53,9 @@ export function isTombstone({ valued, needsUpkeep }: StateOutline): boolean {
 }
 
 /**
- * The names under which the system bucket is counted. Its records, such as those of transactions and the positions of
- * links, are left out of the key counts that users see.
+ * A node counts a bucket's records separately for each kind of key (plain, ordered, strongly consistent, or both), and
+ * each counter has a name. These are the names of the system bucket's counters. Its records, such as those of
+ * transactions and the positions of links, are left out of the key counts that users see.
  */
 const OWN_RECORDS = allCountedAs(SYSTEM_BUCKET);
 

@@ -12,7 +12,10 @@ import type { KeyState } from "../../versions/key-state.js";
 import { decodeState, encodeState, stateLayout } from "../../versions/state-codec.js";
 import { applyDeltas, writeDelta } from "./byte-deltas.js";
 
-/** A state that was replaced. */
+/**
+ * An earlier state of a key, which a write has replaced on this node, and which is still cached in memory. A client may
+ * have read that state, and the coordinator compares the client's write with it to compute the write's change record.
+ */
 export interface RecentState {
   /**
    * The replaced state, possibly without its values. Only its version vector and the dots of its versions may be used.
@@ -34,12 +37,14 @@ const WHOLE_BYTES_MAX = 4096;
 const AS_DELTA = 0;
 const NO_VALUE = new Uint8Array();
 
-/**
- * Each cached state is preceded by a header, and these are the offsets of its fields: the low 32 bits of the key's
- * hash, the length of the state, and the position of the previous cached state in the same slot of the hash table.
- */
+/** Each cached state is preceded by a header. This is the offset in it of the low 32 bits of the key's hash. */
 const TAG_AT = 0;
+/** The offset, in a cached state's header, of the state's length. */
 const LENGTH_AT = 4;
+/**
+ * The offset, in a cached state's header, of the position of the previous cached state in the same slot of the hash
+ * table.
+ */
 const EARLIER_AT = 8;
 const HEADER_BYTES = 16;
 const SLOTS = 4096;
@@ -66,16 +71,19 @@ export class RecentStates {
   }
 
   /**
-   * Remembers the state `before`, which `after` has replaced. Returns at once if neither state has the extended format,
-   * which change records need.
+   * Caches a key's state `before`, which a write has replaced by `after`. A client that has read `before` may still
+   * write the key, and the coordinator then needs that state to compute the write's change record.
+   *
+   * Nothing is cached for a key that uses no change records. That is recognized by the first byte of both states,
+   * because a state with change records has the format `EXTENDED`.
    */
   replaced(hash: bigint, before: Uint8Array, after: Uint8Array): void {
     const { EXTENDED } = stateLayout.FORMAT;
     if (after[0] !== EXTENDED && before[0] !== EXTENDED) return;
-    // The replaced state `before` can be cached as its binary difference from the new state `after`. It can then be
-    // restored only with `after` at hand, so `after` must be cached too when it is replaced. But a state without change
-    // records is not cached if its successor has none either. So if `after` has no change records, `before` is cached
-    // in full.
+    // To save memory, a large replaced state (`before`) is cached as its binary difference from the key's new state
+    // (`after`). Restoring it then needs `after`, even once that has been replaced too. Only a state in the format
+    // `EXTENDED`, which can hold change records, is certain to be cached when it is replaced. So if `after` has another
+    // format, `before` is cached in full.
     const isWhole = before.length <= WHOLE_BYTES_MAX || after[0] !== EXTENDED;
     const kept = (isWhole ? undefined : this.#asDelta(hash, before, after)) ?? before;
     if (HEADER_BYTES + kept.length >= this.bytesMax) return;

@@ -51,9 +51,12 @@ export class Replica {
   /** For each key that is being changed, by hash, the queue of further changes that wait for that change to end. */
   readonly #busy = new BusyKeys<Turn[]>();
   /**
-   * The changes of a key wait in a queue, and a loop in `#nextTurn` starts one after the other. The loop puts the queue
-   * into this set while it calls a change. If the change ends during that call, the queue is taken out of the set. The
-   * loop sees that when the call returns, and starts the next change itself, which avoids recursion.
+   * The changes of a key wait in a queue, and a loop in `#nextTurn` starts one after the other. A queue is in this set
+   * while that loop is calling one of its changes, and the change has not ended yet.
+   *
+   * A change that ends calls `#nextTurn` again. If that inner call finds the queue here, the change has ended
+   * synchronously. The inner call then only removes the queue from the set, which tells the outer loop to go on. That
+   * avoids recursion.
    */
   readonly #isPassing = new Set<Turn[]>();
   readonly #damaged = new DamagedKeys();
@@ -243,10 +246,13 @@ export class Replica {
   }
 
   /**
-   * Whether a linked site has missed this node's state of a key, which must then be sent to it again. That is assumed
-   * if the site has sent a different state (`arrived`), while the state here is one that is eventually
-   * garbage-collected, such as a tombstone. The site may have removed its own copy of the tombstone, and got the older
-   * value back later, when it was linked with the option `--merge`.
+   * Whether this node's state of a key (`held`) must be sent to a linked site again. That is assumed if the site has
+   * sent a different state (`arrived`), while the state here is one that is eventually garbage-collected, such as a
+   * tombstone.
+   *
+   * The site may have received the tombstone long ago and removed it, so the link would not send it again by itself.
+   * The deleted value can have returned there afterwards through `link add --merge`, which links two sites that both
+   * have data, and keeps all of it.
    */
   #isMissed(held: Uint8Array, arrived: Parsed): boolean {
     return !equalBytes(held, arrived.body) && this.#options.states.reapableFromMs(held) !== Infinity;

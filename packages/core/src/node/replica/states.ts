@@ -83,10 +83,11 @@ export class States {
   readonly #plain = new PlainState();
   readonly #copies = new CopyPool();
   /**
-   * A cache of the two states that were decoded last, because several steps of a write each decode the old and the new
+   * The state that was decoded last. It is cached because several steps of a write each decode the key's old and new
    * state.
    */
   #last: Parsed | undefined;
+  /** The state that was decoded before `#last`, so that both the old and the new state of a write stay cached. */
   #beforeLast: Parsed | undefined;
   readonly #sealed = new SealedContexts();
   /** Merges that found two different values with the same dot (I5): a sign of damage, or of an encoder with a bug. */
@@ -97,10 +98,12 @@ export class States {
     readonly primitives: Primitives,
     readonly secret: Uint8Array,
     /**
-     * Looks up a write's deduplication records in the journal. A retry that missed its first attempt creates a
-     * duplicate version, which every merge drops with the help of these records. That includes the merge of the
-     * replicas' responses to a read, so that a client is not shown a sibling that the replicas drop as soon as they
-     * merge the same states.
+     * Returns the journal's deduplication records for the idempotency key `id`.
+     *
+     * A retry that missed its first attempt creates a second version of the same write. If a later write has replaced
+     * the first version, only that version's record still shows that the second is a duplicate. So every merge looks up
+     * the records of its versions, and drops such duplicates. The merge of the replicas' responses to a read does so
+     * too, or a client would be shown a sibling that the replicas are about to drop.
      */
     readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
     /**
@@ -121,7 +124,7 @@ export class States {
   /**
    * Decodes a state. A register is decoded as a state with one sibling, which is good for showing and counting, but
    * must not be stored.
-   * @throws MalformedError
+   * @throws MalformedError if `body` is not a valid encoding of a state.
    */
   decode(body: Uint8Array): KeyState {
     if (isRegisterBody(body)) return asKeyState(decodeRegister(this.primitives.text, body));
@@ -137,7 +140,10 @@ export class States {
     return state;
   }
 
-  /** @throws MalformedError */
+  /**
+   * Decodes a key's state, and returns it together with its bytes.
+   * @throws MalformedError if `body` is not a valid encoding of a state.
+   */
   parse(body: Uint8Array): Parsed {
     return { body, state: this.decode(body) };
   }
@@ -195,7 +201,7 @@ export class States {
 
   /**
    * Decodes only the version vector of a state. The state must not be that of a register.
-   * @throws MalformedError
+   * @throws MalformedError if the state's header or version vector cannot be decoded.
    */
   vectorOf(body: Uint8Array): VersionVector {
     const reader = new Reader(this.primitives.text, body);
@@ -246,7 +252,11 @@ export class States {
     return { valued: values, expiries, mayConflict, versions: NO_VERSIONS };
   }
 
-  /** As {@link outline}, for a state that is known to have one version. */
+  /**
+   * Summarises an encoded state that is known to have a single version: whether it has a value, and when that expires.
+   * The result is that of {@link outline}, but the common case of a value that never expires is recognized from the
+   * first three bytes.
+   */
   outlineOfOne(body: Uint8Array): StateSummary {
     const isLasting = body[1] === 1 && (body[0] === stateLayout.FORMAT.STAYING || body[2] === 0);
     return isLasting ? ONE_VALUE : this.outline(body);

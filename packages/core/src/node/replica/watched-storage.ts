@@ -85,10 +85,13 @@ export class WatchedStorage implements Storage {
   readonly #riders: Rider[] = [];
   #closed = false;
   /**
-   * Counts the batches that change data. The signal `changed` wakes for each one. boot/ticks.ts uses both to tell other
-   * members that this node's data has advanced.
+   * Counts the batches that change this node's data. boot/ticks.ts uses it to tell other members that the data has
+   * advanced.
    */
   changes = 0;
+  /**
+   * Wakes its listeners for each batch that changes this node's data, so that boot/ticks.ts can raise the node's tick.
+   */
   readonly changed = new Signal();
   /** Called once when an fsync has failed, before the writer of the affected batch learns of the failure. */
   onFailed: () => void = () => {};
@@ -189,12 +192,13 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * Overwrites a small metadata record, if possible without an fsync of its own. The signal `changed` wakes its
-   * listeners just before a batch of data is applied. If one of them calls this method, the record joins that batch.
+   * Overwrites a small metadata record, if possible without an fsync of its own. Just before this class applies a batch
+   * of data, it wakes the tasks that wait for its signal `changed`. If such a task calls this method, the record joins
+   * that batch.
    *
-   * Otherwise the record is written by itself, with the priority `removal`, which a full disk still accepts. The store
-   * may write several batches with one fsync, and refuses them together. So with a lower priority, this record could
-   * make a full disk refuse the removals that would free space.
+   * Otherwise the record is written by itself, and may use the space that a full disk reserves for removing records
+   * (`removal`). The store may write several batches with one fsync, and refuses them together. So if a full disk
+   * refused this record, it could also refuse removals that would free space.
    */
   applyBeside(record: MetaWrite, done: Rider["done"]): void {
     if (this.#isGathering) this.#riders.push({ record, done });

@@ -38,7 +38,11 @@ interface Confirmed {
   atMs: number | undefined;
 }
 
-/** The requests that can make a new version or fact. All their senders repeat them after a refusal. */
+/**
+ * The kinds of request that can create a new version or fact. Just after this process was paused, it refuses them,
+ * because they may have waited until their senders gave up. That harms no sender that is still waiting, because all
+ * senders of these requests repeat them after a refusal.
+ */
 const CHANGING: ReadonlySet<Message["kind"]> = new Set([
   "put",
   "aliased-put",
@@ -113,9 +117,12 @@ export class LateFrames {
   }
 
   /**
-   * The node responds `send-again` to a request that may be too old to run, and a client that is still waiting sends
-   * the fields of that response back. This method records them. They prove that the connection's further requests are
-   * newer than the response, so those need not be refused for an earlier deletion of their bucket.
+   * Called when a client echoes the fields of a `send-again` response, by which this node has asked it to repeat a
+   * request. This method records them for the connection.
+   *
+   * A write that was delayed from before its bucket's deletion must not run, or it would put old data into the emptied
+   * bucket. The echo proves that the connection's further requests were sent after that response, and so after the
+   * deletions that this node had heard of by then. They need no `send-again` for those deletions.
    */
   confirm({ atMs, deletionsHeard }: Moment, { hangup }: Link): void {
     this.#confirmed.set(hangup, { atMs: atMs || undefined, deletionsHeard });
@@ -125,9 +132,10 @@ export class LateFrames {
    * Describes the client that waits for its change of a bucket's settings, with the deadline after which the change
    * must not be made.
    *
-   * The request may have been delayed in the network, so its timeout must not count from its arrival. Therefore this
-   * node has first responded `send-again`, which made the client repeat the request, and the timeout counts from that
-   * response. Only for an older client, which does not get `send-again`, does it count from the arrival.
+   * The request may have been delayed in the network, so a timeout that counts from its arrival could end after the
+   * client has given up. Therefore this node has first responded `send-again`, and the client has repeated the request.
+   * The repetition cannot have been sent before that response, so a timeout that counts from the response ends no later
+   * than the client's. Only for an older client, which does not get `send-again`, does it count from the arrival.
    */
   requesterOf({ hangup }: Link, timeoutMs: number): Requester {
     const arrivedAtMs = this.options.clock.monotonicMs();

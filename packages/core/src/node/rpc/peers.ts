@@ -47,8 +47,11 @@ export class Peers {
   }
 
   /**
-   * Like {@link askWithin}, but without a deadline, for callers with one deadline for several requests. Such a caller
-   * ends the wait by passing the returned id to {@link abandon}. The id is 0 if `done` was already called.
+   * Sends a request to a member, like {@link askWithin}, but starts no timer. `timeoutMs` is only sent along, to tell
+   * the member how long the caller will wait.
+   *
+   * This is for callers with one timer for several requests. Such a caller ends the wait by passing the returned id to
+   * {@link abandon}. The id is 0 if `done` was already called.
    */
   ask(name: string, message: Message, timeoutMs: number, done: CallDone): number {
     const callee = this.#options.calleeOf(name);

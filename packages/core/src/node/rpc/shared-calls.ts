@@ -99,10 +99,14 @@ export interface SharedCallsOptions<Item, Answer> {
 }
 
 /**
- * The most requests, and the most bytes, in one shared message. Any more go into further messages, because a frame has
- * a maximum size, and a long message would delay others to the same member.
+ * The most requests that share one message to an owner. Any more go into further messages, because a long message would
+ * delay others to the same member.
  */
 const ASKERS_MAX = 256;
+/**
+ * The size limit of a message that several requests share. Any more requests go into further messages, because a frame
+ * has a maximum size, and a long message would delay others to the same member.
+ */
 const BYTES_MAX = 1024 * 1024;
 /** How often the timer checks for missing replies. */
 const TICK_MS = 25;
@@ -119,7 +123,10 @@ const DEADLINE_MS = 4 * limits.fallbackAfterMs;
 
 const LOAD_OF_RANK = 1_000_000;
 
-/** The state of this node's shared calls to one owner. */
+/**
+ * Calls that several requests make to the same owner are combined into one message. This is the state of those messages
+ * for one owner: the one that is being collected, and how many await a reply.
+ */
 interface Line<Answer, Item extends Asker<Answer>> {
   /**
    * The message to this owner that is being collected, and that further requests can still join. It is sent at the end

@@ -120,9 +120,10 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
     meta.push(nothing, ...(yield* checkpointRemovals(options)), FORGET_FEED_HISTORY, UNCOUNTED_LOSS);
   }
 
-  // The number of starts is written and fsynced twice before any other member learns of this start. If the last write
-  // before a crash is damaged, recovery takes it for an incomplete write and removes it. With a single copy, the next
-  // start would then get the same number as this one, and the other members would take the data directory for a copy.
+  // The number of this start is written twice, with an fsync each, before any other member learns of the start. If the
+  // last write before a crash is damaged, recovery takes it for an incomplete write and removes it. Had the number been
+  // written only once, it could be lost that way. The next start would then reuse it, and the other members would take
+  // the data directory for an old copy.
   const error =
     (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ?? (yield* write(options, { meta: records }));
   if (error === undefined) return { boot, start, journal, ticks, history };

@@ -27,11 +27,13 @@ export interface Reinstated {
 type Result = Reinstated | StorageError | "fine" | "unreadable";
 
 /**
- * Allows a member to start from a data directory that may be an old copy. `done` gets `fine` if no member has used the
- * directory yet.
+ * Allows a member to start from a data directory that may be an old copy. On success, `done` gets the member's name and
+ * the reason why it had been forbidden to start. It gets `fine` if no member has used the directory yet, so that there
+ * is nothing to allow, and `unreadable` if the directory's identity or count of starts cannot be read.
  *
- * The directory's count of starts jumps to `wallMs`, the current time, in seconds. So if several copies of a directory
- * are reinstated, the other members accept the one that was reinstated last.
+ * `wallMs` is the current time in milliseconds. The directory's count of starts jumps to that time, converted to
+ * seconds. So if several copies of a directory are reinstated, the last one has the highest count, and the other
+ * members accept that one.
  */
 export function reinstate(
   primitives: Primitives,

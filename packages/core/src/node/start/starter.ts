@@ -115,10 +115,11 @@ export class Starter implements NetworkHandler {
     if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
     const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
     // `answer` is this node's handshake, with a challenge by which the peer must prove that it is a member. Add to it
-    // the data by which members recognize that a data directory is a copy.
+    // the last start and the ticks that this node knows of the peer. From those, the peer can tell whether this node
+    // has been working with another copy of the peer's data directory.
     //
-    // Leave that data out for a peer that has this node's own instance ID, and so runs from a copy of this directory.
-    // That peer needs no such data: once it has sent its proof, its connection is refused with a reason that says that
+    // Leave them out for a peer that has this node's own instance ID, and so runs from a copy of this node's directory.
+    // That peer finds out anyway: once it has sent its proof, its connection is refused with a reason that says that
     // this node is running.
     return answer && (hello.instance === answer.instance ? answer : this.#withMarks(answer, hello));
   }
@@ -189,7 +190,7 @@ export class Starter implements NetworkHandler {
     this.#node?.lost(address, sent, lastRead);
   }
 
-  // ── The start ──
+  // ── Startup: finding or creating the node's identity, loading its metadata, and creating the node ──
 
   *#run(): Task<StartFailure | undefined> {
     const options = this.#options;

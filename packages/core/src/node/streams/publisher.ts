@@ -150,11 +150,12 @@ export class Publisher {
       this.#known = { length: reply.length, atMs: this.#nowMs };
       this.#finish(batch);
       // A change can be sent to the shard only if it has a `floor`: a page number after which the appender looks for
-      // duplicates of the change. A change gets none if it is made while the shard's number of pages is unknown.
+      // duplicates of the change. A change gets none if it is made while the shard's number of pages is unknown. The
+      // appender's response has just told this node that number.
       //
-      // The appender's response has just told this node that number. So run an operation that removes nothing on the
-      // outbox of each register with such a change. Like any operation on the register, it gives the waiting changes
-      // the known number as their floor, and offers them to this publisher again.
+      // Any operation on a register gives the waiting changes in its outbox the known number as their floor, and offers
+      // them to this publisher again. To trigger that, run the operation that removes published changes from an outbox
+      // (`#empty`), with the bound `NO_BALLOT`, so that it removes none.
       const floorless = [...this.#floorless.values()];
       this.#floorless.clear();
       for (const id of floorless) this.#empty(id, NO_BALLOT, () => {});
@@ -170,10 +171,11 @@ export class Publisher {
 
   /**
    * Finds out which of the queued changes are already in the stream's shard, by reading its pages from the number
-   * `floor` + 1 to `last`. The changes cannot be in earlier pages.
+   * `floor` + 1 to `last`. Returns false if the pages could not be read.
    *
-   * Normally the shard's appender checks for duplicates. But to bound its memory, it remembers only the most recent
-   * pages, those after `last`. Returns false if the pages could not be read.
+   * The pages up to `floor` need no search, because they were written before the changes were made, or have been
+   * searched already. The pages after `last` are left to the shard's appender, which checks for duplicates itself, but
+   * remembers only those most recent pages.
    */
   *#search(floor: number, last: number): Task<boolean> {
     const { pages } = this.#options;

@@ -83,8 +83,8 @@ export class DueRecords {
   readonly #options: DueRecordsOptions;
   readonly #pacing: Pacing;
   /**
-   * The range of the sorted index that the current *pass* has yet to read. A pass goes over all entries of dead records
-   * once, and may take several calls of `find`.
+   * The range of the sorted index that the current *pass* has yet to read. A pass reads the index entries of all
+   * tombstones and expired values once, to find those that may be removed, and may take several calls of `find`.
    */
   #rest = ALL_DUE;
   /**
@@ -193,12 +193,18 @@ export class DueRecords {
   }
 
   /**
-   * Checks whether a record that the sorted index lists as a tombstone or as expired may really be removed now, and if
-   * so adds it to `found`. The record may have changed since its index entry was read.
+   * Checks whether a record that the sorted index lists as a tombstone or as expired may really be garbage-collected
+   * now, and if so adds it to `found`. The record may have changed since its index entry was read. Returns false if the
+   * record's time has not come, which suggests that the entry is stale.
    *
-   * An expired register is passed to `onExpired` instead, because it must be deleted first. A record that a linked site
-   * still needs is only counted. Returns false if the record's time has not come, which suggests that its index entry
-   * is stale.
+   * Two kinds of records are not collected yet:
+   *
+   * - A register whose value has expired. Consensus must first replace that value by a tombstone, so the key is passed
+   *   to `onExpired`. The tombstone is collected later.
+   * - A record that a linked site still needs. It is noted in `held`, so that operators can be told why it stays.
+   *
+   * With `mayEmpty`, a record that has to stay can still be added to `found`, to lose only the bytes of its expired
+   * values.
    */
   #take(
     { id, hash, partition }: KeyId,

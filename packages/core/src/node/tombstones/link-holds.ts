@@ -15,16 +15,23 @@ import type { LinkFacts } from "../membership/link-facts.js";
 
 const PREFIX = "released/";
 
-/** An estimate, by time alone, of which tombstones the links of a bucket may have released for reaping. */
+/**
+ * A tombstone of a linked bucket may be removed only when the other sites have had it for long enough. This is an
+ * estimate, from those sites' clocks alone, of which tombstones are still too recent, so that their records need not be
+ * read. The exact check (`holderOf`) needs the record's number in the change feed.
+ */
 export interface Horizon {
   /** Of the bucket's links, the one that keeps the oldest tombstones from being reaped. */
   readonly link: SiteLink;
   /**
-   * Tombstones that were written after this time must not be removed yet, because a linked site has not had them for
-   * long enough. In milliseconds since the epoch, as is `otherMs`.
+   * Tombstones that were written after this time must not be removed yet, because a linked site cannot have had them
+   * for its link's `keepDeletes` period. In milliseconds since the epoch.
    */
   readonly writtenMs: number;
-  /** The earliest of the clock readings that the linked sites have last reported. */
+  /**
+   * The earliest of the clock readings that the linked sites have last reported, in milliseconds since the epoch. A
+   * record is removed only when it is due by those clocks too.
+   */
   readonly otherMs: number;
   /**
    * Tombstones may be removed some time after the other site of `link` has confirmed that it has them. To save space,
@@ -114,10 +121,13 @@ export class LinkHolds {
   }
 
   /**
-   * Returns an upper bound on {@link confirmedMs} for all keys in the bucket of `id`: the earliest of the clock
-   * readings that were last reported by the sites that replicate the whole bucket. A value that expires later may still
-   * be alive at one of those sites, so its bytes must not be dropped yet. With `ofEdits`, the result is also no later
-   * than the time up to which those sites' edits have arrived here.
+   * Returns a time such that no value in the bucket of `id` that expires later may have its bytes dropped yet, because
+   * it may still be alive at a linked site. That is the earliest of the last clock readings from the sites that
+   * replicate the whole bucket. With `ofEdits`, the result is also no later than the time up to which those sites'
+   * edits have arrived here.
+   *
+   * {@link confirmedMs} gives this time for a single key. Its result can be earlier, because it also considers the
+   * sites that replicate only a key prefix.
    */
   mostConfirmedMs(id: Uint8Array, ofEdits: boolean): number {
     const whole = this.links.of(this.#names.of(id)).filter(({ terms }) => terms.prefix === "");

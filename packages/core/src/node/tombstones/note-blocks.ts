@@ -19,8 +19,11 @@ export const PARTITIONS_A_BLOCK = 256;
 export type FoundNotes = ReadonlyMap<number, StoredNotes>;
 
 /**
- * Encodes the notes of one block of partitions. `boot` is the number of the node's current start, by which the next
- * start can tell that the notes are up to date.
+ * Encodes this node's *notes* for one block of neighbouring partitions. They say to which non-owners it has sent copies
+ * of each partition's keys.
+ *
+ * `boot` is the number of the node's current start. The next start trusts the notes only if its own number is exactly
+ * one higher. A restored data directory skips numbers, and its notes may lack copies that were sent after its backup.
  */
 export function encodeNotes(
   primitives: Primitives,

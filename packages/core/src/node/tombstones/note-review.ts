@@ -46,8 +46,9 @@ export class NoteReview {
     const { placements, epochs, notes, quiescence } = this.#options;
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
-    // Mark the moment at which the check begins. It proves nothing about copies that this node sends to non-owners
-    // afterwards, so only the notes about earlier copies may be removed.
+    // Mark the moment at which the quiescence check below begins, in which non-owners confirm that they have no copies
+    // of these partitions' keys. That proves nothing about copies that this node sends to them afterwards, so only the
+    // notes about earlier copies may be removed.
     const since = epochs.turn();
     const check = yield* quiescence.prove(partitions, members);
     if (check === undefined)

@@ -47,10 +47,14 @@ export class ReapTime {
   #savedAtMs = -Infinity;
   #last: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
   /**
-   * `#leaptMs` is by how much the cluster's time has jumped ahead, as long as reaping ignores that jump because a clock
-   * may be wrong. `#heldMs` is for how long this node has run since the jump. After a day, both return to 0.
+   * By how much the cluster's time has jumped ahead, as long as reaping ignores that jump because a clock may be wrong.
+   * It returns to 0 when the jump has lasted for a day.
    */
   #leaptMs = 0;
+  /**
+   * For how long this node has run since the cluster's time jumped ahead. Reaping ignores the jump until this reaches a
+   * day, in case a clock is wrong.
+   */
   #heldMs = 0;
 
   constructor(options: ReapTimeOptions) {
@@ -58,9 +62,12 @@ export class ReapTime {
   }
 
   /**
-   * Reads from disk the cluster's time before this node's restart, and any jump ahead of that time that reaping was
-   * ignoring. Nothing may be reaped until this is done. Otherwise a clock that is far ahead would go unnoticed, and
-   * values would be removed that have not really expired.
+   * When the cluster's time jumps ahead, a clock may be wrong, and values may only seem expired. So reaping ignores
+   * such a jump for a day. This task reads what the node has saved about that before its restart: the cluster's time,
+   * and the jump that was being ignored, if any.
+   *
+   * Nothing may be reaped until this is done. Otherwise a clock that is far ahead would go unnoticed, and values would
+   * be removed that have not really expired.
    */
   load(): Task {
     const { primitives, storage } = this.#options;

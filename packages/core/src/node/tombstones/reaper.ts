@@ -97,16 +97,19 @@ export class Reaper {
     yield* this.#step("ask", batches);
     // Prove that no member still has an older state of these keys in flight.
     yield* this.#prove(batches);
-    // Each owner that still has the state which was checked above flags its record as about to be removed (`reaped`).
-    // If a different state of the key arrives afterwards, the flag is cleared, and the record stays.
+    // Each owner whose record is still exactly the tombstone or expired state that is being collected flags it as about
+    // to be removed (`reaped`). If a different state of the key arrives afterwards, the flag is cleared, and the record
+    // stays.
     yield* this.#step(
       "mark",
       batches.filter(({ isEmptying }) => !isEmptying),
     );
-    // Some records are not removed, and only lose the bytes of their expired values (*emptying*). They need not be
-    // flagged as about to be removed, because the key keeps its version vector, which rejects older states. But the
-    // owners are asked again whether the record is unchanged: a concurrent edit that has arrived since they were first
-    // asked may have extended a value's life.
+    // A record that is removed entirely gets a flag first, which an arriving older state clears, so that the record
+    // stays and rejects that state. But some records only lose the bytes of their expired values (*emptying*). They
+    // need no flag, because the key keeps its version vector, which rejects older states.
+    //
+    // Instead, the owners are asked again whether such a record is unchanged. A concurrent edit that has arrived since
+    // they were first asked may have extended a value's life.
     yield* this.#step(
       "ask",
       batches.filter(({ isEmptying }) => isEmptying),

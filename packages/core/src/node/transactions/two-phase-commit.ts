@@ -256,7 +256,7 @@ export class TwoPhaseCommit<Argument> {
     return forgotten.ok ? "again" : this.#failAtRecord(forgotten.failure);
   }
 
-  // ── Phase one ──
+  // ── Phase one: checking each key's condition, and locking the key with an intent ──
 
   /**
    * Claims all keys of the transaction, normally in parallel. But if the transaction has already met contention, it
@@ -327,7 +327,7 @@ export class TwoPhaseCommit<Argument> {
     }
   }
 
-  // ── Phase two ──
+  // ── Phase two: storing the decision in the transaction's record ──
 
   /**
    * Stores in the transaction's record that it is refused, for example because a condition has failed. The

@@ -42,9 +42,12 @@ export class StartProof {
   }
 
   /**
-   * Returns the number and the random id of this start of the node, signed with its data directory's key, for
-   * publishing by gossip. The number is passed as `boot` because it can change: the node raises it to override another
-   * member's false claim that it has had a later start.
+   * Returns the number and the random id of this node's current start, signed with its data directory's key, for
+   * publishing by gossip.
+   *
+   * The number is passed as `boot` because it can change while the node runs. A faulty or hostile member may gossip
+   * that this node has had a start with a higher number. This node then raises its own number above the claimed one, so
+   * that its gossip prevails.
    */
   entry(boot: number): Uint8Array {
     return this.#sign({ boot, start: this.#current.start });
@@ -64,9 +67,12 @@ export class StartProof {
   }
 
   /**
-   * Whether `mark`, the signed number and random id of a start in this node's name, comes from a process on another
-   * copy of this data directory. {@link judge} compares it only with the current start and the unconfirmed ones before
-   * it. This method also compares it with the directory's older starts.
+   * Whether `mark` shows that this node has also been started from another copy of its data directory. At each start, a
+   * node publishes a *mark*: that start's number and random id, signed. A mark comes from a copy if its number is above
+   * that of the current start, or if this directory has had a start with the same number but another id.
+   *
+   * {@link judge} looks for such a start only among the current one and the unconfirmed ones before it. This method
+   * also searches the directory's older starts, so it recognizes a copy that branched off several starts ago.
    */
   isOfCopy(mark: Uint8Array): boolean {
     const { starts, history = [] } = this.#options;

@@ -12,7 +12,10 @@ export interface RingStatusOptions {
   readonly self: string;
   readonly facts: FactStore;
   readonly members: () => readonly Member[];
-  /** The version of this node's ring. */
+  /**
+   * Returns the text that identifies this node's ring. It includes a hash of all membership events, so two members that
+   * report the same text know the same events.
+   */
   readonly version: () => string;
   readonly seemsDown: (member: Member) => boolean;
 }

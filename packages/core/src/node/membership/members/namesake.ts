@@ -41,8 +41,10 @@ export class Namesake {
   }
 
   /**
-   * The error that all requests get while another cluster is looking for its member at this node's address; otherwise
-   * undefined.
+   * The error that all requests get while this node seems to have bootstrapped a new cluster by mistake; otherwise
+   * undefined. That is so if the node is alone and empty, and another cluster keeps connecting to it and expects its
+   * own member there. The node is then probably that member after the loss of its disk. If it served requests, it would
+   * report existing keys as missing, and accept writes that the real cluster never sees.
    */
   get refusal(): Outcome<never> | undefined {
     if (this.#aside === undefined) return undefined;

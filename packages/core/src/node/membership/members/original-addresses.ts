@@ -18,8 +18,9 @@ const addressRecord = fields({
    * All members' addresses, as this node knew them when it last started at a new address.
    *
    * A new address can mean that the data directory was copied to another machine. If that copy is later restored as a
-   * new cluster, it must not connect to the cluster from which it was taken. By then its facts may have newer
-   * addresses, so the old ones are kept here.
+   * new cluster, it must avoid the addresses of the cluster from which it was taken. A restore normally finds those in
+   * the directory's gossiped facts. But copies that have run at new addresses have published those instead, so the
+   * earlier addresses are saved here.
    */
   former: list(string),
   /**
@@ -100,8 +101,11 @@ export class OriginalAddresses {
 
   /**
    * For a cluster that was restored from a backup of another one, the *original*. Returns whether `address` is this
-   * node's own, but belonged to a different member in the original. Addresses are then being reused, as with
-   * containers, so this node's other seeds probably belong to the restored cluster too.
+   * node's own, but belonged to a different member in the original, as can happen with containers.
+   *
+   * A restored node avoids the original's addresses, unless it has no other seeds. If its own address is among its
+   * seeds and was reused in this way, it counts as one of the original's. The node then does connect to its other
+   * seeds, whose addresses the restored members have probably taken over too.
    */
   #isReused(address: Address): boolean {
     const { record, instance } = this.#options;

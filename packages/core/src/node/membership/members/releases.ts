@@ -29,8 +29,9 @@ interface Upgraded {
    */
   readonly atMs: number;
   /**
-   * The first member that knows that none runs release 0.2 any more publishes that as a fact. This says whether that
-   * member had just been upgraded from release 0.2 or earlier, without running 0.3 in between.
+   * Whether the member that published this fact had gone straight from release 0.2 or earlier to a release after 0.3.
+   * If so, `atMs` is exact. Release 0.3 recorded that time late in a cluster of one node, so otherwise
+   * `timeOfRelease02` must allow for versions of keys that 0.3 wrote before `atMs`.
    */
   readonly isDirect: boolean;
 }
@@ -114,11 +115,13 @@ export class Releases {
     if (until === 0) return undefined;
     const { ring } = this.memberTable;
     if (this.#last?.upgrades !== upgrades || this.#last.ring !== ring) {
-      // Merges treat counters in the versions of keys that release 0.2 has written differently, and recognize those
-      // versions by their timestamps. `until` is the recorded end of 0.2. A cluster of a single node may have run 0.3
-      // for a while before it recorded that, which does not happen with several members. So a key's version is certain
-      // to be from 0.2 only if the cluster had several members from that version's timestamp until `until`, or if it
-      // skipped 0.3 (`isDirect`).
+      // Release 0.2 stored the update that creates a key without a change record, so that it looks like a put of a
+      // later release. The merge must tell them apart, because it adds up the counters of such updates. It does so by
+      // whether the version's timestamp is before `until`, the recorded end of 0.2.
+      //
+      // That time may be too late: in a cluster of one node, release 0.3 did not record it until something needed it.
+      // So a version is certain to be from 0.2 only if the cluster had several members from the version's timestamp
+      // until `until`, or if the cluster never ran 0.3 (`isDirect`).
       const certainFrom = isDirect ? 0 : severalMembersSince(ring, until);
       this.#last = { upgrades, ring, time: { certainFrom, until } };
     }

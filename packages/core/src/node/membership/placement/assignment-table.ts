@@ -107,7 +107,7 @@ export class AssignmentTable {
   /**
    * Returns what is wrong with the encoded assignments that another member has sent, or undefined if they are
    * acceptable.
-   * @throws MalformedError
+   * @throws MalformedError if `records` cannot be decoded.
    */
   problemOf(records: Uint8Array): string | undefined {
     for (const each of decodeAssignments(this.#options.primitives.text, records)) {
@@ -157,7 +157,11 @@ export class AssignmentTable {
     if (changed.length > 0) this.onChange(changed);
   }
 
-  /** Adds an assignment to the digest of its block, or removes it: both are the same XOR. */
+  /**
+   * Partitions are grouped into *blocks* of neighbours, and each block has a digest: the XOR of the hashes of its
+   * partitions' assignments. Members compare these digests to find the assignments on which they differ. This method
+   * adds an assignment to its block's digest, or removes it, which is the same XOR.
+   */
   #toggle(partition: number, record: Assignment): void {
     if (record.epoch === 0) return;
     const writer = scratchFor(this.#options.primitives.text);

@@ -113,10 +113,12 @@ export class ConditionalUpdates {
           key,
           states.decode(body).siblings.map(({ dot }) => dot),
         );
-      // A key's next version normally copies the receipts that the replaced version carries, for owners that have
-      // missed that version. Note whether all owners have this one, so that the copying can be skipped. That matters
-      // only if this update's operation id was stored as a receipt, as in a bucket with counters. If the version has
-      // the id in its own field `operation`, the next version copies no older receipts anyway.
+      // Note whether all owners have this update's version. If so, the key's next version need not copy this version's
+      // list of receipts, which it otherwise does for owners that have missed it.
+      //
+      // A version stores its write's operation id either in that list, as in a bucket with counters, or in its own
+      // field `operation`. In the second case there is nothing to note: the next version then always takes over only
+      // that one id, and never the list.
       if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };

@@ -35,17 +35,21 @@ export class ConfirmedStates {
 
   /**
    * The most receipts that a key's next version copies from the state that it replaces, for owners that have missed
-   * that state.
+   * that state. Normally that is `PASSED_ON_MAX` plus the state's number of siblings (`versions`), since each sibling's
+   * write has a receipt too.
    *
-   * The result is 0 if all owners have confirmed that state, and the next version has a receipt of its own (`isNamed`).
-   * Otherwise it is `PASSED_ON_MAX` plus the state's number of siblings (`versions`), since each sibling's write has a
-   * receipt too. `digest` is the state's digest, or undefined if it is not the state that this node has stored.
+   * The result is 0 if all owners have confirmed the state, and the next version has a receipt of its own (`isNamed`).
+   * The state must keep one recent receipt, from which garbage collection tells how long retries may still arrive.
+   *
+   * `digest` is the replaced state's digest. It is undefined if that state differs from this node's record, because the
+   * write's quorum read has added versions to it.
    */
   passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number, isNamed: boolean): number {
     const isConfirmed = digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest;
-    // If the key is deleted later, its tombstone must stay for as long as any write of the key may be retried (I53).
-    // Garbage collection computes that time from the newest receipt in the key's state, and does not read the journal.
-    // So a version may leave the earlier writes' receipts behind only if it has a newer receipt of its own.
+    // Even if all owners have the replaced state (`isConfirmed`), its receipts may be dropped from the key's state only
+    // if the new version has a newer receipt of its own (`isNamed`). If the key is deleted later, its tombstone must
+    // stay for as long as any write of the key may be retried (I53). Garbage collection computes that time from the
+    // newest receipt in the key's state, and does not read the journal.
     return isConfirmed && isNamed ? 0 : versions + PASSED_ON_MAX;
   }
 }

@@ -69,8 +69,9 @@ export class LoneCalls {
     const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
     if (!order.ok) return undefined;
     // Tell `createFast`, which creates the new version, not to build a causal context for the response. `sealPlain`
-    // builds and signs one below, and caches it. The cached context is used again if this call writes a document, whose
-    // response shows the key as a read would, and for the key's next read.
+    // builds and signs one below, and also caches it, which saves signing it a second time. The key's next read needs
+    // the same context. So does the response to a write of a document, which contains the result of a read of the new
+    // state.
     request.wantsContext = false;
     const write = this.writes.versions.createFast(order.value);
     if (write === undefined) return undefined;

@@ -1,10 +1,12 @@
 /**
- * Counts, for a metric, the updates of documents that were merged with a concurrent write instead of running again on
- * the newer value (I915).
+ * Counts, for a metric, the updates of documents that were merged with a concurrent write (I915). Normally an update
+ * that has missed a write is refused, and its client runs it again on the newer value. There are two exceptions:
  *
- * If a retried update finds a write that it has missed, that is known at once. But if two members accept updates of a
- * key at the same time, it shows only when their states are merged later. So each member remembers those of its updates
- * that some owner has missed, and checks them at such a merge.
+ * - A retry is applied even so, because its first attempt may have taken effect. The coordinator sees the missed write
+ *   in the key's state, and counts the update at once.
+ * - Two members accept updates of a key at the same time, without knowing of each other. That shows only when their
+ *   states are merged later. So each member remembers those of its updates that may have gone unseen, because some
+ *   owner has missed them, and checks them at such a merge.
  */
 import type { KeyId } from "../../../base/key-id.js";
 import type { Dot } from "../../../versions/actor.js";

@@ -6,9 +6,12 @@
  * with all other owners. It keeps them until it is asked for one, so an idle cluster sends no messages for them (Ricart
  * and Agrawala's mutual exclusion, as improved by Carvalho and Roucairol). A member starts without any.
  *
- * The store must stay writable, so a write does not wait for a member that is down or silent; that member is only asked
- * again for each write. A member that is merely slow is not skipped: the others collect its permits ahead of their
- * writes, and keep them.
+ * The store must stay writable, so a write does not wait for a member that is down or *silent*, which means that it has
+ * not responded at all for `SILENT_MS`. That member is only asked again for each write.
+ *
+ * A *slow* member still responds, only late, and writes do need its permits. Normally a permit is requested only when a
+ * write needs it. But as soon as a member is judged slow, the others request all its permits, so that their later
+ * writes need not wait for it.
  */
 import type { Placement } from "../../../ring/placement.js";
 import type { AskPermit, Permit } from "../../../wire/permit-messages.js";

@@ -6,8 +6,10 @@
  * value. But if the declined request was a retry, the update's first attempt may still take effect somewhere, and the
  * change would be made twice.
  *
- * So that a coordinator can rule this out, only the first attempt is ever applied, and only at one owner, its *home*.
- * That is the owner which wrote the remembered version, and has not lost its record of the key since.
+ * So only the first attempt is ever applied, only while the remembered version is current, and only at one owner, its
+ * *home*. That is the owner which wrote the remembered version, and has not lost its record of the key since. The
+ * coordinator of a retry thus has just one place to consider, and need not ask it. If the key's version vector shows
+ * that the home has made a later write, and no receipt of the update is found, the first attempt can never take effect.
  */
 import type { FunctionInput } from "../../../merging/write/versions-function.js";
 import { compareLifetimes, type Lifetime } from "../../../versions/actor.js";
@@ -20,9 +22,12 @@ import type { Declined } from "../../../wire/put-messages.js";
  */
 export interface Standpoint {
   /**
-   * The lifetime under which the coordinator would write the key. The update's client has not read the key, but starts
-   * from a version that an earlier request returned. Only the owner that wrote that version, and has held the key
-   * since, may apply the update. The coordinator is that owner if the version's dot has this lifetime.
+   * The lifetime that a dot would have if the coordinator wrote the key now. It is used for an update of a document
+   * whose client has skipped the read, and starts from a version that it remembers.
+   *
+   * Only the owner that wrote that version may apply such an update, so that a retry can tell whether the first attempt
+   * may still take effect. The coordinator is that owner, and has not lost its record since, if the version's dot has
+   * this lifetime.
    */
   readonly lifetime: (Lifetime & { readonly instance: number }) | undefined;
   /**
@@ -48,10 +53,13 @@ export function judgeRemembered(
   const isCurrent = dot !== undefined && seen?.versions === versions;
   const isHome = dot !== undefined && lifetime !== undefined && compareLifetimes(dot.actor, lifetime) === 0;
   if (attempt === "first") return isCurrent && isHome ? undefined : "stale";
-  // This is a retry of an update whose client has not read the key, but starts from a version that an earlier request
-  // returned. The client may run its change again (`stale`) only if the first attempt can no longer take effect. By the
-  // rule above, a first attempt is applied only at the owner that wrote that version, and only while the version is
-  // current there. So it is ruled out once that owner has written the key again, with another write.
+  // This is a retry of an update whose client has not read the key, but starts from a version that it remembers. The
+  // result `stale` makes the client run its change again on the current value. That is safe only if the first attempt
+  // has not taken effect, and never will.
+  //
+  // A first attempt is applied only at the owner that wrote the remembered version (its *home*), and only while that
+  // version is current there. So it never will be if the version is outdated and this node is the home, or if the
+  // version vector shows that the home has written the key again.
   const hasHomeGoneOn = dot !== undefined && vector.covers({ actor: dot.actor, n: dot.n + 1 });
   return !isCurrent && isSearchComplete && (isHome || hasHomeGoneOn) ? "stale" : "unconfirmed";
 }
