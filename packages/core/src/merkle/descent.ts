@@ -170,7 +170,10 @@ function isLeaf(forest: Forest, prefix: Prefix): boolean {
   return prefix.level >= (treeAt(forest, prefix)?.levelAt(prefix) ?? Infinity);
 }
 
-/** The tree of the partition in which the prefix lies; undefined if it spans several. */
+/**
+ * Returns the Merkle tree of the partition that contains the tree node `prefix`, which stands for all keys whose hashes
+ * begin with certain bits. Undefined if that node is so near the root that its keys belong to several partitions.
+ */
 function treeAt(forest: Forest, prefix: Prefix): HashTree | undefined {
   if (prefix.level < topLevel(forest.partitionBits)) return undefined;
   return forest.treeOf(partitionsUnder(prefix, forest.partitionBits).from);

@@ -101,9 +101,10 @@ export class HashTree {
     if (prefix.level !== tree.level || prefix.level === LEVEL_MAX || subtree.#keys <= FULL_LEAF_KEYS) return;
     const leaf = tree.#leafAt(prefix);
     if (tree.#subtrees.has(leaf)) return;
-    // A leaf with too many keys is subdivided by a subtree of its own. The depth of `subtree` was chosen when its build
-    // began, for the few keys that the leaf had then. It has a single leaf, and so would subdivide nothing. Queue the
-    // leaf again, so that a deeper subtree is built for it.
+    // A leaf with too many keys is subdivided by a subtree of its own. The depth of `subtree` was fixed when its
+    // background build began, from the number of keys at that time, and writes may have added many since. If that
+    // number was small, `subtree` consists of a single leaf, and so would subdivide nothing. Queue the overfull leaf
+    // again, so that a deeper subtree is built for it.
     if (subtree.level === prefix.level) return void this.#full.push(prefix);
     tree.#subtrees.set(leaf, subtree);
     tree.#keysBelow += subtree.#keys;
@@ -111,8 +112,9 @@ export class HashTree {
   }
 
   /**
-   * The depth of the leaves at this prefix, which is greater where there is a subtree. The prefix must lie within the
-   * partition.
+   * The depth of the Merkle tree's leaves at this prefix of key hashes, which must lie within the tree's partition. The
+   * depth is not the same everywhere: a leaf with too many keys is subdivided by a further tree, whose leaves are
+   * deeper.
    */
   levelAt(prefix: Prefix): number {
     const tree = this.#holderOf(prefix);

@@ -1,7 +1,11 @@
 /**
- * Nodes of the hash tree, named by prefixes of key hashes: each level adds four bits (Dynamo §4.7). The upper levels
- * span several partitions, the lower ones lie within one. So one sum, the root's, covers all partitions that two
- * members share.
+ * Names the nodes of a Merkle tree by prefixes of key hashes. Each level adds four bits, so a node has 16 children
+ * (Dynamo §4.7).
+ *
+ * A member stores one tree for each partition, and the first bits of a key's hash select the partition. So a short
+ * prefix spans several partitions, and no value is stored for it. When two members compare their data, each computes
+ * that value by adding up its trees of only those partitions that both own. One value, that of the empty prefix (the
+ * root), thus tells whether they agree on all their common partitions.
  */
 import { assert } from "../base/assert.js";
 

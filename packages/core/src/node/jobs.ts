@@ -19,8 +19,9 @@ export class Jobs {
   }
 
   /**
-   * Returns the scope of the job with this name, and creates it if necessary. A job that is not one long task uses the
-   * scope to start a task whenever an event requires one.
+   * Returns the `Scope` of the job with this name: the group of its tasks and timers, which are cancelled together. The
+   * job is created if necessary. A job that is not one long task starts a task in this group whenever an event requires
+   * one.
    */
   scope(name: string): Scope {
     let scope = this.#scopes.get(name);

@@ -169,7 +169,7 @@ export class Lifecycle {
     return this.refusal() === undefined && isKnown && catchUp.isDone();
   }
 
-  // ── Connections ──
+  // ── Accepting other nodes' connections, and reacting when they refuse this node's ──
 
   oldMemberRefusal(hello: Hello): string | undefined {
     const { facts, environment } = this.#parts;

@@ -69,8 +69,8 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     const finder = new Finder();
     const arounds = new Map<Json, Uint8Array>();
     const discards: Discard[] = [];
-    // Limit the total size. Each discarded value is stored with its path, so the list could otherwise be far larger
-    // than the versions.
+    // `discards` collects the conflicting values that the write has dropped, for the key's history. Limit their total
+    // size: each is stored with its path, so together they could be far larger than the versions that held them.
     let room = input.before.reduce((bytes, { value }) => bytes + value.length, limits.overwrittenKeyBytesMax);
     for (const question of shrunk) {
       const { path, steps, order } = question;
@@ -142,9 +142,9 @@ function areKept(value: Json | undefined, others: readonly (Json | undefined)[])
 }
 
 /**
- * Whether the candidate is still part of an open conflict. It is recognised by its stamp too, because an edit changes
- * its value but not its stamp. If an enclosing object was removed concurrently, the conflict has moved up to that
- * object, so the paths above are searched as well.
+ * Whether the conflicting value `candidate` is still part of one of the conflicts that are `open` after a write. The
+ * value is also recognized by its timestamp, which stays the same when the value is edited. If an enclosing object was
+ * removed concurrently, the conflict has moved up to that object, so the paths above `place` are searched as well.
  */
 function isStillInConflict(finder: Finder, open: Map<string, OpenPath>, place: Place, candidate: Candidate): boolean {
   if (open.size === 0) return false;

@@ -47,13 +47,16 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly contentType: string;
   readonly ifAbsent: boolean;
   readonly ifExists?: boolean | undefined;
-  /**
-   * The fields `only`, `initial`, `start` and `olderRelease` come from the client's request, and are explained in
-   * `DocumentWrite`.
-   */
+  /** The dot of one sibling, if the write changes only that sibling, and not the merge of all of them. */
   readonly only?: string | undefined;
+  /** The default document, as JSON, that the write edits or patches if the key has no value. */
   readonly initial?: Uint8Array | undefined;
+  /**
+   * Sent by a client whose schema has changed the stored value before showing it, for example by filling in defaults.
+   * It is a JSON list of both: the stored value, and the shown value that the writer has edited.
+   */
   readonly start?: Uint8Array | undefined;
+  /** The release of the client, if it is an older one that merges siblings differently from this node. */
   readonly olderRelease?: OlderRelease | undefined;
   /**
    * The document as the writer had read it, if an HTTP client has sent it along with the edited one (see `HttpEdit`).
@@ -146,8 +149,9 @@ function wasMergedIntoAnother({ argument, versions, seen }: Input): boolean {
 
 class Editor {
   /**
-   * Set if the write has stored changes that its caller has not seen, so that the caller's next write must use the same
-   * context again (see `Made.keepsContext`).
+   * Set if the node has merged the caller's edit with other writers' changes, and stores that result instead of the
+   * value that was sent. The caller's copy of the document lacks those changes, so a write of that copy with a newer
+   * causal context would undo them. The caller's next write must therefore use the same context as this one.
    */
   keepsContext = false;
   readonly #options: BesideOptions;
@@ -279,9 +283,10 @@ class Editor {
         );
       answers.push({ ...question, value });
     }
-    // If the newest value of a conflict is the removal of an element, readers are not shown that element. A resolution
-    // that keeps the element must put it back in its old position. So start from the merge's `draft`, which still has
-    // all such elements. Each of them whose conflict the caller has not resolved is then removed again.
+    // The caller resolves some of the document's conflicts. In a conflict between the removal of a list element and an
+    // edit of it, the merged value lacks the element if the removal is newer. A resolution that keeps the element must
+    // put it back in its old position. So start from `draft`, a form of the merged value that still has all such
+    // elements in place, and take out those whose conflict the caller leaves open.
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
@@ -396,12 +401,15 @@ class Editor {
   }
 
   /**
-   * Sometimes a write that has not seen all of the key's versions must first merge them. This returns the merged
-   * versions, which are stored together with the write. Usually there are none. They are made in two cases:
-   * - The key has too many siblings, or too large ones, and a merge would reduce them.
+   * Before a write is stored, the node sometimes merges the key's existing siblings, and writes the result back as new
+   * versions. This returns those versions, which are stored together with the write. Usually there are none. They are
+   * made in two cases:
+   * - The key has too many siblings, or too large ones, the write does not replace them all, and a merge would reduce
+   *   them.
    * - The document has conflicts, and the node no longer has the versions that the writer had read (`read` is
-   *   undefined). The write then cannot keep the conflicts open, and would discard the conflicting values that its
-   *   context covers. So those are stored again under new dots, which its context does not cover (I622).
+   *   undefined). Without those, it cannot tell what the writer has changed, or which conflicting values it has left
+   *   alone. The write would simply replace the conflicting values that its context covers. So they are stored again
+   *   under new dots, which that context does not cover (I622).
    */
   #mergedBefore(read: Base | undefined): NewVersion[] {
     const { versions, seen, argument } = this.input;
@@ -440,10 +448,11 @@ class Editor {
   #seenBase(): Base | undefined {
     const { seen, versions } = this.input;
     const { text } = this.#options;
-    // This method returns the versions that the writer has read, with one exception. An open conflict is stored as
-    // several versions of one write, one for each conflicting value. The response to a retry of that write may have a
-    // context that covers only one of them. An edit recorded against that version alone would look like a resolution of
-    // the conflict. So return undefined in that case, and the caller tries `#baseWithRivals`, which adds the other
+    // This method normally returns the versions that the writer has read, with which the written value is then
+    // compared. There is one exception. An earlier write that left a conflict open has stored several versions, one for
+    // each conflicting value. If that write was retried, its response may have had a context that covers only one of
+    // them, and the present write may use that context. Compared with that one version alone, the present write would
+    // seem to resolve the conflict. So return undefined, and the caller tries `#baseWithRivals`, which adds the other
     // versions.
     const read = valuesOf(seen?.versions ?? []);
     const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
@@ -479,9 +488,9 @@ class Editor {
   }
 
   /**
-   * Selects the versions that make up the document, on which a write builds. It leaves out siblings that are not JSON,
-   * and with the option `only` those that do not descend from that version. The writer was not shown these, so the
-   * write does not replace them.
+   * Selects from `all` the versions whose merge the writer was shown as the document. Siblings that are not JSON are
+   * left out. If the request edits a single sibling, whose dot it names in `only`, then the versions that do not
+   * descend from that sibling are left out too. The write does not replace the versions that are left out.
    */
   #baseOf(all: readonly Sibling[], replaces?: CausalContext): Base {
     const isJson = (each: Sibling): boolean => each.deleted || contentOf(each, this.#options.text).kind === "json";

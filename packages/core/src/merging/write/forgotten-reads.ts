@@ -53,13 +53,16 @@ const VERSIONS_MAX = 32;
 const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
 
 /**
- * The change record for a write whose writer had read versions that the node no longer has. `standing` has the key's
- * versions before the write.
+ * Makes the change record for a write whose writer had read versions that the node no longer has. `standing` has the
+ * key's versions before the write. The record describes only paths at which the write would conflict with those
+ * versions, and is undefined if it has nothing to say.
  *
- * The record describes only paths at which the write would conflict with those versions, and is undefined if there are
- * none. Where another writer is known to have changed such a path, and this writer is not, the record backdates this
- * write's value. Readers are shown the newest value of a conflict, and so get the other writer's. For a list, the
- * record has the elements' identities, so that it can be merged element by element.
+ * Without the versions that were read, the node cannot tell whether this writer has changed such a path, or has only
+ * written back the old value that it had read. If another writer is known to have changed the path, the second is
+ * likely. So the record dates this write's value back to the time of its read, and before the other writer's change.
+ * Readers are shown the newest value of a conflict, and so get the other writer's.
+ *
+ * For a list, the record has the elements' identities, so that the list can be merged element by element.
  */
 export function recordOfForgottenRead(
   standing: readonly MergeVersion[],
@@ -89,10 +92,12 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
     latest = Math.max(latest ?? 0, stamp);
   }
-  // Give a provenance to each list in the written value that would otherwise be a conflict. It is reconstructed from
-  // `others`, the key's versions that the writer has not read. That is done only if the key has no further versions,
-  // which the writer has read and this write replaces. Those may hold conflicting values of the list, and a
-  // reconstruction from `others` alone would miss them.
+  // The node no longer has the versions that this writer had read, so it does not know which write inserted each
+  // element of a written list (the list's provenance). Such a list cannot be merged element by element, and conflicts
+  // as a whole with concurrent versions. So try to reconstruct the provenance from those concurrent versions, `others`.
+  //
+  // That is done only if they are the key's only versions with a value. A version that the write replaces may hold a
+  // conflicting value of the list, which a reconstruction from `others` would miss.
   const mayIdentify = others.length === standing.filter(({ deleted }) => deleted !== true).length;
   let hasList = false;
   for (const { steps, order, candidates } of mayIdentify ? merge.open : []) {

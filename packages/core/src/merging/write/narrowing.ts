@@ -133,8 +133,9 @@ class Scan {
   }
 
   /**
-   * Parses the old and the new value that begin at the current offset, which differ, and moves past them. Their equal
-   * parts are left out where possible.
+   * This class scans two JSON texts side by side: a document before a write (`old`), and after it (`next`). The scan
+   * has reached a member or element that differs. This parses it in both texts, moves the scan past it, and returns its
+   * old and its new value. Nested members and elements that are equal in both values are left out where possible.
    */
   #differing(rules: RulesAt, depth: number, known?: Json): Pair | undefined {
     const { old, next } = this;
@@ -160,13 +161,13 @@ class Scan {
   }
 
   /**
-   * Parses all elements of a list that a write has changed, both in the JSON from before the write (`old`) and from
-   * after it (`next`), and moves the current offset past the list. The list begins at the offset `from` in the old
-   * bytes, and at `from + shift` in the new. Its elements before the offset `rest` in the old bytes are known to be
-   * equal.
+   * Parses a list that differs between a document's JSON before a write (`old`) and after it (`next`), and moves the
+   * scan of both texts past that list. Returns the old and the new list, each with all its elements. The list begins at
+   * the offset `from` in the old bytes, and at `from + shift` in the new. Its elements before the offset `rest` in the
+   * old bytes are known to be unchanged.
    *
-   * Equal elements at the start and at the end are parsed only once, and both results share them, so that a later
-   * comparison can tell by reference that they are equal.
+   * Unchanged elements at the start and at the end are parsed only once. The two returned lists share those objects, so
+   * that a later comparison can tell by reference that they are equal.
    */
   #lists(from: number, rest: number, shift: number, known: Json | undefined): Pair | undefined {
     const { old, next } = this;

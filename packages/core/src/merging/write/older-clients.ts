@@ -60,10 +60,15 @@ function withoutEditsBesideConflict(entry: PathEntry): PathEntry {
 /** The write of an older client, translated into the write that a current client would have made. */
 export interface Translated {
   /**
-   * The versions with which the written value is compared, to record what the write has changed. Normally these are the
-   * versions that the client has read, and its edit has been applied to this release's merge of them. If that would
-   * duplicate a list item, the client's value is kept as it was sent. The versions are then rewritten so that they
-   * merge as they did in the older client (see {@link asReadBy}).
+   * The versions with which the written value is compared, to record what the write has changed.
+   *
+   * A client of an older release may merge siblings to another value than this node does. So normally the node takes
+   * the client's edit, and applies it to its own merge of the versions that the client has read. This field then has
+   * those versions, unchanged.
+   *
+   * But if the client has edited a list item whose content differs between the two merges, the result could have that
+   * item twice. The client's value is then kept as it was sent, and the versions are rewritten so that they merge as
+   * they did in the client (see {@link asReadBy}).
    */
   readonly versions: readonly MergeVersion[];
   readonly value: Json;
@@ -83,12 +88,12 @@ export function translated(
   const now = shownFor(versions, rules, options);
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
-  // `then` is the merged value as the older client has shown it, and `now` as this release merges it. `moved` is `now`
-  // with the client's edit applied.
+  // A client of an older release has merged the siblings to the value `then`, and edited that into `written`. This node
+  // merges the same siblings to `now`. `moved` is `now` with the client's edit applied.
   //
-  // If `then` and `now` have different contents for a list item that the client has edited, `moved` may have the item
-  // twice: once as in `now`, and once as edited. `isDoubling` detects that by applying the reverse edit to `moved`.
-  // That should give `now` again, but a duplicate is only changed back and not removed, so the result is larger.
+  // That can duplicate a list item. Suppose that the client has changed an item from A to B, but `now` has that item as
+  // C. `moved` may then have both C and B. `isDoubling` detects this by applying the reverse edit (B to A) to `moved`.
+  // Without a duplicate, that gives `now` again. Here it gives both C and A, which is larger than `now`.
   const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
   const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
   if (release !== "0.3" && moved !== written && isDoubling())

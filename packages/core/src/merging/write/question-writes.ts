@@ -157,12 +157,14 @@ function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Js
 }
 
 /**
- * Applies a write to a conflict between lists without ids, or between texts, item by item. Returns the conflicting
- * values that remain, each with its provenance, and with the written value last.
+ * Applies a write to a conflict between sequences (lists without ids, or texts), item by item. The last of `candidates`
+ * is the written value. Returns the conflicting values that remain, each with its provenance, and with the written
+ * value last.
  *
- * Returns undefined in two cases:
- * - None of the conflicting values is such a list or a text.
- * - The written value is neither, and the write changes that value or resolves the conflict.
+ * Returns undefined if the conflict cannot be handled item by item, which is so in two cases:
+ * - None of the `candidates` is a sequence.
+ * - The written value is not a sequence, and it either differs from the value that the writer was shown, or resolves
+ *   the conflict.
  */
 function afterSequences(
   { rules }: Trail,
@@ -180,9 +182,9 @@ function afterSequences(
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
   const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
   const after = afterDispute(start, sequences.slice(0, -1), write);
-  // `afterDispute` returns modified copies of the conflicting values that remain. Each conflicting value has its own
-  // array object in the field `versions`, which a copy shares with its original. So a map from that array to the copy
-  // tells what has become of each original.
+  // `afterDispute` has applied the write to the conflicting lists or texts, and returned edited copies of those that
+  // remain. Now match each copy with its original. A conflicting value has an array `versions`, the indexes of the
+  // versions that hold it, and a copy shares that array object with its original. So the array serves as a map key.
   const stayed = new Map(
     [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
   );
@@ -262,11 +264,12 @@ function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRul
 
 /**
  * Selects the conflicting values to which a write is applied line by line, or element by element. Those are the texts
- * and the lists. The result is empty if the elements of all lists have unique ids, because such lists are edited by id.
+ * and the lists. None is selected if the elements of all lists have unique ids, because such lists are edited by id.
  *
- * There is one exception. If the lists were merged as sequences, for example because one version had an id twice, each
- * result may have unique ids by chance. The conflict is still described by their provenances, so they are treated as
- * sequences until it is resolved.
+ * There is one exception. The merge may have treated the lists as having no ids, for example because one version had an
+ * id twice. The conflicting values that it produced may still have unique ids, by chance. But the record of which
+ * elements are in conflict is then in their provenances, and does not refer to ids. So such lists are selected too,
+ * until the conflict is resolved.
  */
 function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
   const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);

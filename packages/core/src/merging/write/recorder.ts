@@ -125,9 +125,13 @@ export class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    // A long old value is stored as an encrypted diff against the new one (a delta), which each later write of the path
-    // keeps up to date. The entry for a list's order gets no delta. Its value, the list of ids, also changes when
-    // elements are added or removed. But such writes do not touch that entry, so its delta would no longer fit.
+    // A change record stores a long old value as an encrypted diff against the path's present value (a delta). So each
+    // write that changes the value must also update the delta.
+    //
+    // That is impossible for the order of a list with ids, which is one of the values that are never split into parts
+    // (`isWhole`). The order's value is the list of ids, and so changes when an element is added or removed. But such a
+    // write is recorded only at that element, and not in the order's entry, whose delta would then no longer fit. So
+    // these values get no delta.
     const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
     const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
@@ -173,9 +177,10 @@ export class Recorder {
       provenance: withName(provenance, this.options.receipt),
     });
     const counting = kept === ABSENT && tally === undefined ? withCounters(trail, node, next, this.options) : node;
-    // The lists in a value get provenances for concurrent creations to be joined, if the path was absent before (see
-    // `withLists`). The same is done if the old value was `null`, because programs write `list ??= []` where `null`
-    // means that there is no list yet.
+    // If this write creates the value at this path, `withLists` gives identities to the elements of each list in it. If
+    // two writers create the same list concurrently, a merge can then keep the elements of both, instead of reporting a
+    // conflict. Replacing `null` counts as a creation too, because programs write `list ??= []` where `null` means that
+    // there is no list yet.
     const isCreation = !isOpen && !old.isWhole && (old.value ?? null) === null;
     return isCreation ? withLists(trail, counting, next, old.marks, this.options) : counting;
   }

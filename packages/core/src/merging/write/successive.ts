@@ -68,9 +68,10 @@ export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
   if (found.has("undone")) return !found.has("added") && !found.has("rivals");
-  // The later put replaces the earlier if it has edited the same counter, list or text further, or if it repeats a
-  // change of the earlier and contradicts none. Two puts with the same change would also merge correctly. But they
-  // would remain siblings, and if the user submits the form a third time, that put could replace only one of them.
+  // Two puts have the context of the same read, and may come from one user who has submitted a web form twice. Assume
+  // so, and let the later put replace the earlier, if it has edited the same counter, list or text further. Also assume
+  // so if it repeats a change of the earlier put and contradicts none. Two puts with the same change would merge
+  // correctly anyway. But they would remain siblings, and a third submission could replace only one of them.
   return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
 }
 

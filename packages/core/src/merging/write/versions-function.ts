@@ -33,10 +33,13 @@ export interface FunctionInput<Argument> {
   readonly attempt: "first" | "retry" | "done";
   readonly seen?: Seen | undefined;
   /**
-   * The versions that the caller had read, and has sent with its request. They are set only if the key has no value any
-   * more, for example because it has expired since that read, and if the bucket has no TTL. The value that the caller
-   * writes back would then never expire, so it gets the TTL that these versions had (kept-expiry.ts). In a bucket with
-   * a TTL, that one applies.
+   * A client may send the versions that it has read along with its write, so that the replica can tell what the write
+   * has changed. This field has those versions, but only if both of the following hold:
+   * - The key has no value any more, for example because the value has expired since that read.
+   * - The bucket has no default TTL.
+   *
+   * The value that the client writes back would then never expire, so it gets the TTL that these versions had
+   * (kept-expiry.ts).
    */
   readonly gone?: readonly Sibling[] | undefined;
   /**
@@ -53,16 +56,19 @@ export interface FunctionInput<Argument> {
   /**
    * The ID that is stored with each increment that this call makes, so that a merge counts the increment once even if a
    * retry has applied it again. See {@link countingOf}.
-   *
-   * The next field, `settled`, is a clock of the key's writes that all its owners have. Any owner would recognize a
-   * retry of such a write and not apply it again, so the IDs of their increments may be dropped.
    */
   readonly receipt: Uint8Array | undefined;
+  /**
+   * A version vector of the key's writes that all its owners have. Any owner would recognize a retry of such a write,
+   * and not apply it again. So the IDs that were stored to count its increments only once may be dropped.
+   */
   readonly settled: VersionVector | undefined;
   readonly nowMs: number;
-  /** `rules`, `changes` and `valueBytesMax` come from the settings of the bucket and the node. */
+  /** The bucket's merge rules, which say how concurrent changes of each path are merged. */
   readonly rules: MergeRules;
+  /** The bucket's setting for how much a version's change record keeps of the values that it replaces. */
   readonly changes: ChangesSetting | undefined;
+  /** The size limit for a value, in bytes. */
   readonly valueBytesMax: number;
 }
 
@@ -118,7 +124,10 @@ export interface NewVersion {
   readonly operation?: Operation | undefined;
 }
 
-/** What a function on a key's versions returns. */
+/**
+ * The result of a {@link VersionsFunction}, which is a write, such as a patch, that a replica computes from the key's
+ * present versions. It has the new versions to store, and the response for the caller.
+ */
 export interface Made {
   /** The new versions to store, the oldest first. */
   readonly versions: readonly NewVersion[];
@@ -163,7 +172,11 @@ export interface VersionsFunction<Argument> extends Computation<FunctionInput<Ar
   /** How many replicas must be read before the function runs with this argument. The default is `quorum`. */
   needs?(argument: Argument): ReadNeed;
   write(writer: Writer, argument: Argument): void;
-  /** @throws MalformedError */
+  /**
+   * Decodes the function's argument from the bytes that `write` has produced, when a call arrives from another node.
+   *
+   * @throws MalformedError if the bytes are not a valid encoding of an argument
+   */
   read(reader: Reader): Argument;
 }
 

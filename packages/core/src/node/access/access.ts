@@ -348,9 +348,11 @@ export class Access implements AccessControl, TokenAdmin {
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
     const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
-    // `known` is all that this member has learned about the token, or that credentials are required. Unless some member
-    // publishes exactly that, it could be lost at a restart, so publish it here. Gossiped facts that this member has
-    // not stored yet count too, because their authors have them on disk.
+    // `known` is the value that the fact `key` should have: for a token, the merge of all that this member has heard
+    // about it, such as its revocation; otherwise the flag that credentials are required. That knowledge is only in
+    // memory, and would be lost at a restart unless some member publishes exactly this value. If none does, publish it
+    // here. A fact that has arrived by gossip is enough even before this member has stored it, since its author has it
+    // on disk.
     const published = facts.gossip.entriesWithPrefix(key);
     if (known === undefined || published.some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});

@@ -109,21 +109,31 @@ interface Tally {
   readonly ownProblem?: string;
 }
 
+/**
+ * How far this node has got in exchanging facts with one other member. Before and after an administrative change, this
+ * node waits until a majority of the members has done such an exchange. These waits (`Wait`) are numbered in the order
+ * in which they begin.
+ */
 interface Partner {
   /**
-   * Each wait for a majority (`Wait`) has a number, in the order in which the waits began. `served` is the number of
-   * the latest wait for which this node and the other member have stored each other's facts. `failed` is that of the
-   * latest wait during which the other member could not be reached.
+   * The number of the latest wait, by an administrative change, for which the exchange of facts with the member that
+   * this object describes is complete: that member and this node have each other's facts on disk.
    */
   served: number;
+  /**
+   * The number of the latest wait, by an administrative change, during which the member that this object describes
+   * could not be reached. It is 0 if the last attempt to reach that member has succeeded.
+   */
   failed: number;
   /**
-   * Each time that this node waits for a majority to exchange facts with it, that wait gets the next number (`Wait`).
-   * `answered` is the number of the latest wait for which the member that this object describes has sent its facts,
-   * whether or not this node has them on disk yet. `unstored` is that of the latest wait for which this node's disk had
-   * no room for those facts.
+   * The number of the latest wait, by an administrative change, for which the member that this object describes has
+   * sent its facts, whether or not this node has them on disk yet.
    */
   answered: number;
+  /**
+   * The number of the latest wait, by an administrative change, for which this node's disk had no room for the facts of
+   * the member that this object describes.
+   */
   unstored: number;
   /**
    * The other member's responses in the round of gossip that this node is running with it. Undefined between rounds.
@@ -333,8 +343,9 @@ export class AdminQuorum {
     const acks: Ack[] = (partner.acks = []);
     const syn = facts.gossip.syn();
     const writer = new Writer(environment.primitives.text);
-    // Send an outdated heartbeat for this node on purpose. The member's response then includes a digest that says which
-    // of this node's facts it has, from which `#exchange` learns whether they have all arrived.
+    // Send an outdated heartbeat for this node on purpose. A member that knows a newer heartbeat than the one in a
+    // gossip message responds with its own digest of that node, to correct the sender. That digest also says how many
+    // of this node's facts the member has, from which `#exchange` learns whether they have all arrived.
     encodeGossip(writer, { ...syn, self: { ...syn.self, heartbeat: 0 } });
     peers.tell(name, { kind: "gossip", payload: writer.take() });
     const reply = yield* ask(peers, name, { kind: "facts-kept", deleted: [] }, WAIT_MS);

@@ -88,8 +88,11 @@ export class BucketAdmin {
   }
 
   /**
-   * Returns why the change's indexes are not allowed, if they are not. A local index requires an ordered bucket.
-   * Checking that here is enough, because a bucket stays ordered until it is deleted.
+   * Returns why the secondary indexes in this change of a bucket's settings are not allowed, if they are not.
+   *
+   * A *local* index is searched among the items of one key, like a local secondary index in DynamoDB. It therefore
+   * requires an ordered bucket, where a key has many items. Checking that when the index is set is enough, because a
+   * bucket stays ordered until it is deleted.
    */
   *#indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Task<Outcome<never> | undefined> {
     const { buckets, quorum } = this.#options;

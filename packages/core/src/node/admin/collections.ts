@@ -93,8 +93,10 @@ export class Collections {
   }
 
   /**
-   * Estimates the number of items of each key in one group of keys, whose hashes share their first 16 bits. `tallies`
-   * has each key's items as counted in the sorted index, and `total` is the number of live items in the whole group.
+   * In an ordered bucket, a key holds many items, each under its own sort key. The node keeps no running count for each
+   * key, only one for each group of keys whose hashes share their first 16 bits. This estimates how many items each key
+   * of one such group has. `total` is the group's running count of live items, and `tallies` has each key's items as
+   * just counted in the sorted index.
    *
    * To save time, the count of a very large key stops at `COUNTED_MAX`. Such keys share the uncounted rest of `total`.
    * The index may still list deleted or expired items, so no key is credited with more than `total`.

@@ -58,15 +58,19 @@ export class IndexCheck {
     };
     yield* wait((done) => replica.scan(partition, hash, hash, take, done));
     const indexed = yield* this.#indexed(partition, hash, hash);
-    // `read` is undefined if the record was removed since the first comparison, or is damaged. Neither counts as a
-    // mismatch with the store's index, and `decode` has already reported any damage for repair.
+    // This record's digest has differed from the one in the store's index, so both have now been fetched a second time.
+    // `read` is the digest computed from the record, and is undefined if the record was removed meanwhile, or is
+    // damaged. Neither counts as an error in the index, and `decode` has already reported any damage for repair.
     if (read === undefined || indexed.get(hash) === read) return;
     this.mismatches++;
     environment.log("error", "the index says something else than the record", { partition });
     onMismatch(partition);
   }
 
-  /** The digests in the index, by hash. */
+  /**
+   * Returns the digests that the store's index (not the sorted index) has for the partition's records in this range of
+   * key hashes, keyed by hash. No record is read.
+   */
   #indexed(partition: number, fromHash: bigint, toHash: bigint): Task<Map<bigint, bigint>> {
     const indexed = new Map<bigint, bigint>();
     const take = ({ hash, digest }: KeyDigest): boolean => {

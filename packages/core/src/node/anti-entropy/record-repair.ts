@@ -192,9 +192,12 @@ export class RecordRepair {
   }
 
   /**
-   * Makes the other owners promise a new consensus term, and returns whether that has succeeded. The damaged record of
-   * a register may have been a vote that this node has now forgotten. The record must stay incomplete until no round
-   * that has counted that vote can succeed.
+   * Makes the other owners promise a new consensus term, and returns whether that has succeeded.
+   *
+   * The damaged record of a register may have held a vote that this node has now forgotten. A proposal that counts that
+   * vote could still be chosen after this node has copied the other owners' states, and the repaired record would lack
+   * it. After their promise, the owners reject all proposals of earlier terms, which rules that out. Until then, the
+   * record stays flagged as possibly lacking writes.
    */
   *#outbid({ partition }: KeyId, others: readonly string[]): Task<boolean> {
     const { outbidding } = this.#options;
@@ -222,8 +225,9 @@ export class RecordRepair {
     const isRemoved = yield* wait<boolean>((done) => {
       const decide = (held: Held): { remove: true } | undefined => {
         if (isDamaged(held) && recordOf(held) === undefined) return { remove: true };
-        // The record is no longer unreadable, so leave it. `replica.modify` calls its last argument only after a write,
-        // and there will be none, so end the wait here.
+        // The record was to be deleted because it was unreadable, but that is no longer so. Leave it as it is.
+        // `replica.modify` then writes nothing, and never calls its completion callback, so report here that the record
+        // was not removed.
         done(false);
         return undefined;
       };

@@ -117,12 +117,14 @@ export class Scrub {
 
   /**
    * Removes stale entries from the sorted index: those that no longer match their record. This is the last step of each
-   * scrub, the slow background scan of all records.
+   * scrub, the slow background scan of all records. It covers the entries from which conflicts and expired keys are
+   * counted, since a stale one falsifies those counts.
    *
-   * It checks the entries from which conflicts and expired keys are counted, since a stale one falsifies those counts.
-   * But it skips those that the reaper, which removes tombstones and expired values, checks soon after they are due.
-   * That leaves the entries for conflicts and other unfinished work, for values whose records are never reaped, and for
-   * expired values that the reaper reads only once the key's writes can no longer be retried.
+   * Most entries for expiry times are skipped, because the reaper, which removes tombstones and expired values, checks
+   * them soon after they are due. These are the entries that are checked here:
+   * - Those for conflicts, for transactions' intents, and for unpublished outboxes.
+   * - Those for an expiry that does not decide when its record may be removed, so that the reaper never visits it.
+   * - Those for an expired value whose record the reaper reads only once the key's writes can no longer be retried.
    */
   *#removeStaleEntries(): Task {
     const { environment, storage, entryCheck } = this.#options;

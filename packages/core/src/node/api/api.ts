@@ -332,7 +332,10 @@ export interface NodeApi {
    * default a second).
    */
   whenCaughtUp(run: () => void, withinMs?: number): void;
-  /** Whether {@link NodeApi.whenCaughtUp} would call its callback at once. */
+  /**
+   * False while this node, after a start or a pause, is still fetching the changes to buckets and tables that it has
+   * missed. If true, {@link NodeApi.whenCaughtUp} calls its callback at once.
+   */
   isCaughtUp(): boolean;
   /**
    * Detects requests that were delayed for so long that their sender may have given up, and that must not take effect

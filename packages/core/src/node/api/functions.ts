@@ -72,9 +72,12 @@ export interface FunctionTransaction<Argument> {
    */
   answerOf(outcomes: readonly (Outcome<Uint8Array> | undefined)[]): Uint8Array;
   /**
-   * A request normally gets the response that is stored under its idempotency key (`token`). This says whether that
-   * response, `answer`, is a refusal that an earlier call received, and that does not apply to this request. If so, the
-   * transaction runs again.
+   * A transaction's response is stored under its idempotency key (`token`), and a later request with that key normally
+   * gets the same response. If this returns true for the stored response, `answer`, the transaction runs again instead.
+   *
+   * The DynamoDB API needs this, because there a token stands only for a transaction that has taken effect. If the
+   * transaction was canceled, the SDK's automatic retries of that call get the stored refusal. But when the application
+   * makes a new call with the same token, the transaction is tried again.
    */
   isOutdated(answer: Uint8Array): boolean;
 }

@@ -1,7 +1,9 @@
 /**
  * The identity of a data directory, which never changes: the cluster's ID, secret, number of partitions (Q) and number
- * of replicas (N), the member's name, and a random instance ID, by which a copy of the directory can be recognized
- * (I25).
+ * of replicas (N), the member's name, and a random instance ID.
+ *
+ * Only one process at a time may use an identity (I25). A new directory gets a new instance ID, even under the same
+ * member name. So two processes with the same ID must be running on copies of one directory.
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";

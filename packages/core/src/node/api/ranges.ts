@@ -80,7 +80,10 @@ export interface IndexPlace extends ItemNames {
  * sort key. The bounds apply to the first part of the index key that `equal` does not fix.
  */
 export interface IndexQuery extends PageQuery, Bounds {
-  /** The index to query: its {@link IndexDefinition.id}, or its `peerId` if it has one. */
+  /**
+   * The name by which all members know the index to query. That is its {@link IndexDefinition.id}, unless its
+   * definition has a `peerId`: a name that stays the same across releases, whereas the `id` may change with an upgrade.
+   */
   readonly index: string;
   /** The values that the first parts of the index key must have. If it is empty, the query scans the whole index. */
   readonly equal: readonly string[];

@@ -23,7 +23,10 @@ import type { Ticks } from "./ticks.js";
 
 export interface BootOptions {
   readonly environment: Environment;
-  /** The scope of the tasks that ask other members whether the data directory is an old copy. */
+  /**
+   * The group of tasks, cancelled together when the node stops, in which this node asks other members whether its data
+   * directory is an old copy.
+   */
   readonly scope: Scope;
   readonly storage: Storage;
   readonly peers: Peers;
@@ -214,9 +217,10 @@ export class Boot {
     if (hasEnded() || this.#isContradicting || claimed < facts.gossip.self.boot) return;
     this.#isContradicting = true;
     this.#number = Math.max(this.#number, claimed + 1);
-    // The claim that this node has had a later start may be true: this process may have been resumed from a snapshot
-    // that included its memory. The members that store this node's ticks (the counter of its data changes, see
-    // ticks.ts) could then prove it, so ask them.
+    // Another member has gossiped that this node has had a later start than the current one, and that may be true. This
+    // process may have been resumed from a snapshot of a virtual machine, including its memory, after the original had
+    // gone on to write and restart. The members that store this node's ticks (the counter of its data changes, see
+    // ticks.ts) would then have ticks that this process does not know. So contact them, and compare.
     this.#options.ticks.sendToAll();
     environment.log("warn", "another member gossiped in this one's name; contradicting it", { claimed });
     storage.apply(

@@ -93,10 +93,12 @@ export class CopyGate {
     const { environment, boot, witness } = this.#options;
     if (hello.marks === undefined) return undefined;
     const finding = this.#findingAbout(hello);
-    // `knows-copy` means that the connecting member knows a start of this node that ran on another copy of its data
-    // directory. The member has also asked for this node by name (`sought`), so it regards this address as that of its
-    // own member, and has not merely tried a seed. Its cluster has therefore continued with the other directory. Unless
-    // other members have confirmed the current start, this directory is the outdated one, and the node exits.
+    // `knows-copy` means that the connecting member knows a start of this node that ran on another copy of this node's
+    // data directory. If the member had merely dialed a seed address, it might belong to a separate cluster that was
+    // started from copies. But it has asked for this node by name (`sought`), so its list of members has this node at
+    // this address. It is therefore in this node's cluster, and that cluster has already worked with the other
+    // directory. Unless other members have confirmed the current start, this directory is the outdated one, and the
+    // node exits.
     if (finding === "knows-copy" && hello.sought === environment.self && !boot.isConfirmed)
       boot.disown(refusals.copied(environment.self));
     if (finding === "second-process") this.#checkFirst(hello);
@@ -145,8 +147,9 @@ export class CopyGate {
    * processes, only the one that has just started exits. If that is this node, it normally also stores a record that
    * forbids starting on this directory again.
    *
-   * It stores none if `address` is one of its seeds and not its own former address. The mistake may then lie in the
-   * list of seeds, which can be corrected.
+   * No such record is stored if this node has contacted `address` only because it is in the configured list of seeds,
+   * and not because this node itself ran there before its start. The mistake may then lie in that list, which the
+   * operator can correct.
    */
   metTwin(address: Address, reason: string): void {
     const { environment, membership, boot, onRefused } = this.#options;
@@ -167,10 +170,11 @@ export class CopyGate {
     const isExpected = membership.memberTable.addressOfInstance(answer.instance)?.address === address;
     const isReplaced = starts.some((mark) => proof.isOfCopy(mark));
     if (isReplaced && finding !== "knows-copy" && (isExpected || !boot.isConfirmed)) {
-      // The other member knows a start of this node that ran on another copy of its data directory. But this node knows
-      // no such start of that member, so the two are not in separate clusters that were started from copies of all
-      // directories. They are in the same cluster, which has continued with this node's other directory. So this
-      // directory is outdated, and the node exits.
+      // The other member knows a start of this node that ran on another copy of this node's data directory. There are
+      // two possible reasons. If the whole cluster was cloned, and that member is in the other cluster, then it runs on
+      // a copy too, and this node would know a start of its twin. That was not found (`knows-copy`). So both are in the
+      // same cluster, which has continued with this node's other directory. This directory is outdated, and the node
+      // exits.
       boot.disown(refusals.copied(self));
       return refusals.copied(self);
     }

@@ -50,11 +50,11 @@ export interface TicksOptions {
 export class Ticks {
   readonly #options: TicksOptions;
   /**
-   * The current value of the *tick*, the counter that this node raises after its data has changed. `#counted` is the
-   * last value that was passed to the store. `#flushed` is the last one that is safely on disk, and so may be sent to
-   * other members.
+   * The current value of the *tick*, the counter that this node raises after its data has changed. It has been passed
+   * to the store, but may not be on disk yet.
    */
   #counted = 0;
+  /** The last tick (the counter of data changes) that is safely on disk, and so may be sent to other members. */
   #flushed = 0;
   /**
    * The store's number of data changes (`storage.changes`) when this node last raised its tick, the counter that tells
@@ -65,8 +65,10 @@ export class Ticks {
   #isRefused = false;
   /**
    * The last tick (the counter of data changes) of each earlier start of this node. If another member has kept a higher
-   * tick for one of them, this disk has lost writes. Those starts are dropped from the list once the node has begun to
-   * fetch the lost writes from the other owners.
+   * tick for one of these starts, this disk has lost writes.
+   *
+   * If the node keeps running after such a loss, it fetches the lost writes from the other owners. It then drops from
+   * this list all starts before its latest confirmed one, so that the same loss is not found again.
    */
   #earlier: readonly Tick[];
   /** For each member that keeps this node's ticks, by instance id, the last tick that it has confirmed as stored. */

@@ -520,7 +520,9 @@ export class NodeParts {
       onLeftBefore: () => this.end("identity", memberTable.refusalOf(self, identity.instance) ?? ""),
     });
 
-    // Create read repair. The other parts that serve clients' requests are created in compose/requests.ts.
+    // Create the two parts for the work that follows a request's response. `RepairWaits` limits the memory of requests
+    // that still wait for their remaining owners, and `ReadRepair` sends the merged state to owners that were behind.
+    // The other parts that serve clients' requests are created in compose/requests.ts.
     this.repairWaits = new RepairWaits(settings.readRepairBytesMax);
     this.readRepair = new ReadRepair({ self, peers, placements, replica, states, notes: notes.copies });
   }

@@ -123,8 +123,10 @@ export class BallotSearch {
       buckets.floorOf(key.id) === floor
         ? resubmit(job)
         : job.end(ownRetryReason(environment.self, { kind: "outranked" }));
-    // Search the journals only after the caller has applied the operations that stay in the queue. Those rely on
-    // journal pages in the cache, which a search may evict.
+    // The operations in `leaving` need a search of the owners' journals for their receipts. The others stay in the
+    // key's queue, because the journal pages in this node's cache already show whether they have run. The caller looks
+    // at those pages again when it applies these operations, and a search may evict pages from the cache. So start the
+    // searches from a timer, after the caller has finished.
     environment.clock.after(0, () => {
       while (leaving.length > 0) this.#search(key, tenure, round, leaving.splice(0, limits.roundOperationsMax), goOn);
     });
@@ -208,12 +210,13 @@ function idOf({ operation }: Attempt): Uint8Array {
 }
 
 /**
- * Whether the operation may have run in an earlier term, so that its receipt may be only in the journals of other
- * owners: this node may have missed rounds of that term.
+ * Whether the operation may have run in an earlier term. This node may have missed rounds of that term, so the
+ * operation's receipt may then be only in the journals of other owners.
  *
- * That is possible even for a first attempt, because the network can delay it until after its own retry has run. Such a
- * delay is assumed to last at most `OVERTAKEN_MS`. Once this node's term is older than that, any retry that has
- * overtaken a first attempt ran in this term, and this node has its receipt.
+ * The result is false if no receipt from an earlier term has moved from the register's state to the journals. Otherwise
+ * it is always true for a retry. It can be true even for a first attempt, because the network can delay that until
+ * after its own retry has run. Such a retry is assumed to have run at most `OVERTAKEN_MS` earlier. So once this node's
+ * term is older than that, the retry can only have run in this term, and this node has its receipt.
  */
 function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attempt): boolean {
   let last: Place | undefined;
@@ -225,11 +228,13 @@ function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attem
 
 /**
  * Whether it is certain that no receipt of this operation is among the old receipts that the owners have dropped from
- * their journals. That is so if the operation can only have run after the newest dropped receipt of its register.
+ * their journals. That is so if the operation's first attempt began after the newest dropped receipt of its register
+ * was made, or if the operation expects a version that is at least that new.
  *
  * Each of the `horizons` is the time up to which one owner may have dropped receipts, of any register. For this
- * register, an earlier time may be known. A receipt is first kept in the register's state, and only later moves to the
- * journal. So no dropped receipt of the register is newer than the last one that has moved.
+ * register, a closer bound may be known. Only receipts in a journal are dropped, and the register's state records the
+ * newest receipt that it has moved there (`base.spans`). If that receipt is older than a horizon, its time is used
+ * instead.
  */
 function areHarmless(horizons: readonly MadeBy[], { base, setting }: Round, attempt: Attempt): boolean {
   if (horizons.length === 0) return true;

@@ -84,8 +84,9 @@ export class KnownProposers {
       reads.find((each) => this.isFit(partition, each, passed)) ??
       (name === undefined ? reads : [name, ...reads]).find((each) => this.#isAble(partition, each, passed));
     // As a last resort, send the operation to an untried owner that seems down or unable to propose. But if this node
-    // is an owner itself, it skips the owners that seem down. It has already tried to become the proposer, and asked
-    // them for their promises in vain. Sending them the operation would only make its outcome unknown.
+    // is an owner itself, skip the owners that seem down: this node has already tried to become the proposer, and they
+    // did not respond to its request for promises. They would not respond to the operation either. Nobody could then
+    // tell whether they had run it, so the client would get an unknown outcome instead of a certain failure.
     const mayTry = (each: string): boolean =>
       !reads.includes(self) || (each !== self && this.#options.membership.seemsAlive(each));
     return fit ?? reads.find((each) => !passed.includes(each) && mayTry(each));

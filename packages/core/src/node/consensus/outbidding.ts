@@ -120,8 +120,11 @@ export class Outbidding {
   }
 
   /**
-   * Sends an `outbid` message to all `owners`. `done` gets the highest of their promises, or undefined unless every
-   * owner has reported one. It also gets the names of the owners that say they have lost their data for the partition.
+   * Sends an `outbid` message to all `owners` of a partition. It asks each to report its consensus promise, after first
+   * raising that promise to the term in the message, unless the message's `round` is 0.
+   *
+   * `done` gets the highest of the reported promises, or undefined unless every owner has reported one. It also gets
+   * the names of the owners that say they have lost their data for the partition.
    */
   #askAll(
     owners: readonly string[],

@@ -45,8 +45,9 @@ export class Pace {
     const nowMs = this.clock.monotonicMs();
     const neededMs = Math.min(PATIENCE_MS.max, ROUNDS * (nowMs - sinceMs));
     if (neededMs <= PATIENCE_MS.min || neededMs <= this.patienceMs) return;
-    // The step that began at `sinceMs` took long, which normally makes this node wait longer for proposers. But if this
-    // process itself was just paused, the duration says nothing about the speed of the owners, and is ignored.
+    // An owner has taken long to respond to a consensus request, such as an operation or a vote, that began at
+    // `sinceMs`. That normally makes this node wait longer for a proposer before it tries another owner. But if this
+    // process itself has just stalled, the duration says nothing about the speed of the owners, and is ignored.
     if (this.stalls.stalledMs(nowMs) > 0) return;
     this.#raisedMs = neededMs;
     this.#raisedAtMs = nowMs;

@@ -273,7 +273,8 @@ function applyWaiting(
     const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
     // If the operation was refused only because the register's outbox or its list of receipts is full, it should wait
-    // rather than fail. `isOutranked` makes the node that sent it pause, and then try this same proposer again.
+    // rather than fail. So report it with `isOutranked`, although no term was lost, which that flag normally means. The
+    // flag has the wanted effect: the node that sent the operation pauses, and may then try this same proposer again.
     const mustWait = answer.kind === "refused" && isForLackOfRoom(answer.failure);
     answers.push(mustWait ? { failure: answer.failure, isOutranked: true } : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;

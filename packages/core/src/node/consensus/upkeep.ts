@@ -49,7 +49,11 @@ const LOOK_MS = 2_000;
  */
 const LOOKS_FOR_EACH_OWNER = 5;
 const READS_AT_ONCE = 64;
-/** The most registers that are queued for a read. Any further ones are dropped, and a later check finds them again. */
+/**
+ * This node cleans up registers that have an expired value, a leftover intent or an unpublished outbox, by reading them
+ * through their proposer in the background. At most this many registers are queued for such a read. Any further ones
+ * are left out, until a later background scan finds that they still need it.
+ */
 const WAITING_MAX = 65_536;
 const UNFINISHED_MAX = 16_384;
 
@@ -68,11 +72,12 @@ export class Upkeep {
    */
   readonly #unfinished = new Map<string, Unfinished>();
   /**
-   * The map `#unfinished` is a copy in memory of the sorted index's entries for registers with an intent or an outbox.
-   * This field is undefined if that copy may lack entries, so that the index must be scanned to fill it.
+   * Says whether `#unfinished`, the list in memory of the registers with an intent or an outbox, is complete. If this
+   * field is undefined, the list may lack registers, and must be filled by a scan of the sorted index.
    *
-   * Otherwise it is the `Build` object that stood for the sorted index when the copy was filled. That object is
-   * replaced if the index is lost, so comparing it also shows when the copy must be filled again.
+   * Otherwise it is the object in which the node tracked the state of the whole sorted index (`builds.base`) when the
+   * list was filled. That object is replaced if the index is lost and must be rebuilt. So if it is no longer the
+   * current one, the list must be filled again too.
    */
   #loaded: Build | undefined;
   readonly #scope: Scope;
@@ -177,9 +182,10 @@ export class Upkeep {
     if (place < 0 || unfinished.looks++ <= place * LOOKS_FOR_EACH_OWNER) return;
     this.visit(id);
     if (unfinished.looks % LOOKS_FOR_EACH_OWNER !== 0) return;
-    // The register has been read several times to finish its intent or outbox, but is still listed in `#unfinished`.
-    // Either its entry in the sorted index is stale, or that entry was removed without this class being told. Check for
-    // both.
+    // This node has read the register several times through its proposer. Such a read publishes the register's outbox,
+    // or starts the resolution of its intent. That should have removed the register's entry from the sorted index, and
+    // from `#unfinished`, the copy of those entries in memory. But it is still in `#unfinished`. Either the entry in
+    // the index is stale, or it was removed without this class being told. Check for both.
     yield* entryCheck.removeIfStale(placements.keyOf(id), entry);
     const found = yield* wait<readonly Uint8Array[] | undefined>((done) => storage.range(spanAt(entry), 1, done));
     if (found?.length === 0 && this.#unfinished.delete(entryText(entry))) this.reload();

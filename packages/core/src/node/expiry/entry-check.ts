@@ -70,7 +70,10 @@ export class EntryCheck {
     this.#hasSought.wake();
   }
 
-  /** Runs {@link removeIfStale} in the background, for callers that are not generator tasks. */
+  /**
+   * Removes `entry` from the sorted index if the key's record should not have it. This starts {@link removeIfStale} in
+   * the background, for callers that are not generator tasks.
+   */
   suspect(key: KeyId, entry: Uint8Array, done: () => void = () => {}): void {
     this.#scope.start(this.removeIfStale(key, entry), done);
   }

@@ -70,10 +70,11 @@ export class EntryCount {
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);
-        // This task counts expired keys. It first reads the entries of all past expiries, and then becomes `#shown` and
-        // follows new ones as they happen. Only for those new ones does it have a register's expired value deleted.
-        // Values that expired earlier are left to the garbage collection of tombstones, because just after a restart
-        // the other owners may not be known yet.
+        // This task counts expired keys. It first reads the index entries of all past expiries. After that, it is the
+        // task whose counts the node reports (`#shown`), and it follows new expiries as they happen. Only for those new
+        // ones does it have a register's expired value deleted. Such a delete needs a consensus round with the other
+        // owners, which may not be known yet just after a restart, when the past expiries are read. Those older values
+        // are left to the garbage collection of tombstones.
         if (this.#shown === scope && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
       },
       onChange: (entry, isAdded) => this.#add(partitions, entry, isAdded ? 1 : -1),
@@ -99,10 +100,14 @@ export class EntryCount {
     partitions.set(partition, counts);
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
     if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
-    // Update the bucket's three counts of keys with concurrent versions: `conflict`, `disputed` and `hidden`. A key's
-    // entry in the space `open` adds the key to such a count. An entry for an expiry (`open` is undefined) takes it out
-    // again, for example when one of two siblings expires. So the first kind of entry is added, and the second is
-    // subtracted.
+    // Update the bucket's three counts of keys with concurrent versions:
+    // - `conflict`: reads show several values.
+    // - `disputed`: reads show several values, or a value that is concurrent with a delete.
+    // - `hidden`: a concurrent delete hides the values.
+    //
+    // The sorted index has an entry for each key with several versions (parsed here as `open`), which adds the key to
+    // these counts. An entry for an expiry (`open` is undefined) takes the key out again, for example when one of two
+    // siblings expires.
     for (const trait of ["conflict", "disputed", "hidden"] as const)
       if ((bits & traits[trait]) !== 0) counts.add(bucket, trait, open === undefined ? -by : by);
   }

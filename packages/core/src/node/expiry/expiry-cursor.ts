@@ -53,12 +53,15 @@ const PAUSE_FOR_SEEK_MS = 2;
 export class ExpiryCursor {
   readonly #pacing: Pacing;
   /**
-   * How far this object has got in reporting the sorted index's expiry entries to `task.onPassed`. It has reported all
-   * entries whose expiry time is `#doneMs` or earlier. Its current pass over the index reports those with later times
-   * up to `#untilMs`, and has done so for the entries that sort before the position `#cut`.
+   * This cursor passes each expiry entry of the sorted index to `task.onPassed` when its time has come. It has done so
+   * for all entries whose expiry time is this one or earlier.
    */
   #doneMs: number;
+  /**
+   * The cursor's current pass over the sorted index handles the entries that expire after `#doneMs`, up to this time.
+   */
   #untilMs: number;
+  /** The position in the sorted index that the current pass has reached. The entries before it have been handled. */
   #cut: Uint8Array;
   /**
    * A lower bound of the next expiry time after `#untilMs`, the time up to which expiries are being reported. The
@@ -128,10 +131,13 @@ export class ExpiryCursor {
   }
 
   /**
-   * Continues the current pass over the sorted index from the position that it has reached (`#cut`). It reports the
-   * entries whose expiry time is at most `#untilMs`, unless they were reported before, and seeks past those that were,
-   * or that expire later. Returns the number of seeks, by which the caller lengthens its pause before the next pass.
-   * Returns undefined if the index could not be read.
+   * Scans the sorted index for values that have expired since the previous scan, and passes their entries to
+   * `task.onPassed`, whose owner may count them, for example. These are the entries with an expiry time after `#doneMs`
+   * and up to `#untilMs`. The scan seeks past all others. It continues from the position `#cut`, in case an earlier try
+   * was interrupted.
+   *
+   * Returns the number of seeks, by which the caller lengthens its pause before the next scan. Returns undefined if the
+   * index could not be read.
    */
   *#pass(): Task<number | undefined> {
     const { order } = this.parts;

@@ -83,8 +83,9 @@ export class FastReads<O extends Order> {
   readonly copies = new CopyPool();
   /** The hashes of keys whose replicas had different states in a read, and that are waiting to be checked again. */
   readonly #differing = new Set<bigint>();
-  /** When a read last asked all owners. `#readsSince` counts the reads that have begun since. */
+  /** When a read on this node last asked all owners of its key, and not just a quorum. */
   #askedAllAtMs = -Infinity;
+  /** The number of reads that have begun since one last asked all owners of its key. */
   #readsSince = 0;
 
   constructor(options: FastReadsOptions, general: GeneralReads<O>) {
@@ -137,10 +138,11 @@ export class FastReads<O extends Order> {
     const { calls } = this;
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
-    // Choose the one other owner that this read asks. A node with many reads prefers the owner that last asked it for
-    // digests: that process is awake, and is sending messages to this node anyway. But then the remaining owners are
-    // rarely asked. So while keys with differing replicas are waiting for a repair (`#differing`), there is no
-    // preference, and reads compare the copies of the remaining owners too.
+    // Choose the one other owner with which this read compares digests. A node with many reads prefers the owner that
+    // last asked it for digests: that process is awake, and is sending messages to this node anyway. But then the
+    // remaining owners are rarely asked, and read repair would seldom notice that one of them is stale. So there is no
+    // preference while recent reads have found keys whose replicas differ (`#differing`), as further keys may differ
+    // too.
     const partner = isBusy && this.#differing.size === 0 ? this.options.sharedService.lastReader : undefined;
     for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;
@@ -267,10 +269,13 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   }
 
   /**
-   * Whether the read should stop waiting for the owners that it has asked. That is the case if they cannot complete the
-   * quorum any more. It is also the case if some owner is slow, and another has responded with a different state or
-   * does not have the record in memory. The general path can count such an owner, and so need not wait for the slow
-   * one.
+   * Whether this fast read should stop waiting for the owners that it has asked. It then asks the remaining owners, or
+   * if there are none, starts again on the general path.
+   *
+   * That is the case if the asked owners cannot complete the quorum any more. It is also the case if some owner is
+   * slow, and another has responded with a different state or does not have the record in memory. The fast path cannot
+   * count such a response. The general path reads records from disk and merges different states, so it can reach the
+   * quorum without the slow owner.
    */
   #isStuck(): boolean {
     if (this.#agreeing + this.#waiting < this.needed || (this.#isSplit && this.#isSlow)) return true;

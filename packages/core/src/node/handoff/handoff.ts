@@ -232,8 +232,12 @@ export class Handoff {
   }
 
   /**
-   * Returns an owner that is up, other than the member that the hint is for, or undefined if the hint must wait. If
-   * this node is an owner, it chooses itself: it already has the state, so that needs no disk space.
+   * Chooses another receiver for a hint whose target member has a full disk, when the undelivered hint keeps expired
+   * values from being removed. Returns an owner of the key that is up. If this node is an owner, it chooses itself: it
+   * already has the state, so that needs no disk space.
+   *
+   * Returns undefined if the hint must wait: while the partition changes owners, while the write's coordinator may
+   * still count this node's copy toward W, or if no suitable owner is up.
    */
   #otherOwner(hint: QueuedHint): string | undefined {
     const { environment, membership, placements, hints } = this.#options;

@@ -31,8 +31,9 @@ interface Outage {
   handedOver: number;
   handedOverBytes: number;
   /**
-   * When the unreachable member came back: the total number of hints that all members other than this node reported,
-   * whichever members those hints were for.
+   * The number of hints that all other members held at the moment when the unreachable member came back. Members report
+   * only their totals, so this may include hints for further members. When the outage ends, the log gives the decrease
+   * since that moment, as an estimate of how many hints the others have delivered.
    */
   elsewhere: number;
 }

@@ -104,7 +104,9 @@ export class Finds {
     // drops the numbers that are not below `end`.
     if (exact.some((bound) => bound.kind === "end")) bounds.end += "+";
     const query = { bucket, index: peerIdOf(index.definition), key, equal, ...bounds, reverse, limit };
-    // Tie cursors to the index's paths rather than its ID, so that a cursor stays valid when the merge rules change.
+    // A cursor is valid only for the query that returned it, which `list` identifies. Name the index there by its paths
+    // rather than by its ID. The ID also depends on the bucket's merge rules, since they determine the merged values
+    // that are indexed, and a cursor should stay valid when those rules change.
     const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
     const plan = this.indexes.plan(query, kind);
     const span = cursor === undefined ? plan.span : restAt(plan.span, plan.head, bareCursor(list, cursor) ?? "");

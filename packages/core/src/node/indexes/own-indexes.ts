@@ -129,8 +129,9 @@ export class OwnIndexes implements OwnIndexEntries {
   #liveCandidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {
     const { configuredIndexes } = this.#options;
     const { expired } = this;
-    // Tables of the DynamoDB API need no check for expiry. Their records have no expiry time, because that API deletes
-    // expired items itself.
+    // If the bucket's settings have no indexes, the queried index can only be one of a DynamoDB table, which is defined
+    // with the table. Its matches need no check for expiry: a table's records have no expiry time, because the DynamoDB
+    // API deletes expired items itself.
     if (configuredIndexes.named(ask.bucket).length === 0) return this.#candidates(ask, done);
     expired.check((isListed) => {
       if (!isListed) return done(NOT_BUILT);

@@ -1,6 +1,6 @@
 /**
- * One connection to another site, which sends and receives whole messages. The tasks and timers in its scope end when
- * the connection does.
+ * One connection to another site, which sends and receives whole messages. Its tasks and timers are in one group
+ * (`scope`), and are cancelled when the connection ends.
  */
 import { MalformedError } from "../../base/bytes.js";
 import type { Scope } from "../../base/scope.js";
@@ -147,7 +147,10 @@ export class Channel implements LinkListener {
     this.#end({ state: isRefused ? "blocked" : "offline", reason });
   }
 
-  /** Sends the reason for the halt to the other site, and closes the connection. */
+  /**
+   * Closes this connection, after telling the other site why. `halt` has that reason, and the status that the link then
+   * shows, such as `offline`. The link itself remains, and may connect again.
+   */
   halt(halt: Halt): void {
     this.send({ kind: "halt", ...halt });
     this.#end(halt);
@@ -172,8 +175,9 @@ export class Channel implements LinkListener {
       // connection, which is about to be stopped too.
       const run = (): void => void (this.claimsSinceMs.delete(held) && this.#isOpen && done());
       // All links share a limited amount of memory for batches of keys. If another link needs what this batch holds,
-      // `evict` frees it by closing this connection. But `held`, the list of functions that free the memory, is empty
-      // once the caller has handed them to a task that outlives the connection. Closing would then free nothing.
+      // `evict` closes this connection, whose tasks then free their memory by the functions in `held`. But the caller
+      // may have moved those functions to a task that outlives the connection, which leaves `held` empty. Closing would
+      // then free nothing, so `evict` leaves the connection open.
       const evict = (): void => void (held.length > 0 && this.halt(EVICTED));
       this.claimsSinceMs.set(held, this.environment.clock.monotonicMs());
       room.take({ link, bytes, run, evict }, (free) => void held.push(free));

@@ -186,10 +186,13 @@ export class Exchange {
   }
 
   /**
-   * States that the other site is known to have are not offered again. That knowledge must expire, so this periodically
-   * drops the older part of it. The other site may reap a deleted key once the link's period for keeping tombstones
-   * (`keepDeletes`) is over. If a third site is then linked with `--merge` and brings the key's old state back, that
-   * state must be sent again.
+   * This site remembers which states the other site has, and does not offer those again. This method periodically
+   * forgets the older ones, because the other site may not have them any more.
+   *
+   * For example, a key is deleted, and both sites reap its tombstone once the link's period for keeping tombstones
+   * (`keepDeletes`) is over. A third site that still has the key's old state is then linked to this site with
+   * `--merge`, which keeps the data of both. The old state is now back here. Unless it is sent to the other site again,
+   * the two sites differ.
    */
   #ageIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();

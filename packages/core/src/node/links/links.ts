@@ -26,7 +26,10 @@ import type { LinkReports } from "./reports.js";
 
 export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
   readonly jobs: Jobs;
-  /** Stopping this scope ends all connections. */
+  /**
+   * The group of tasks and timers in which this member manages its links. Stopping the group also closes all
+   * connections to other sites.
+   */
   readonly scope: Scope;
   readonly reports: LinkReports;
   /** False while this member is starting, or may have missed facts. */
@@ -48,7 +51,7 @@ interface Running {
   link: SiteLink;
   /**
    * The group of all background tasks of this link. The tasks of each connection are a subgroup of it, so stopping this
-   * scope stops them too.
+   * group stops them too.
    */
   readonly scope: Scope;
   /**

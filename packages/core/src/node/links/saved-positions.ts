@@ -50,7 +50,10 @@ const BY_NODE = { via: "node", timeoutMs: limits.requestTimeoutMs } as const;
 export class SavedPositions {
   constructor(
     readonly environment: Environment,
-    /** The scope in which positions are written. It outlives the link's connections. */
+    /**
+     * The group of tasks in which a link's position in the other site's change feeds is saved. These tasks are not
+     * cancelled when a connection of the link ends, so a save that has begun is completed.
+     */
     readonly scope: Scope,
     readonly states: States,
     readonly node: Pick<NodeApi, "request" | "get" | "put">,

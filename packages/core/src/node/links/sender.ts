@@ -40,18 +40,14 @@ export class Sender {
    */
   readonly #unsettled = new WeakSet<WaitingKey>();
   #count = 0;
-  /**
-   * `#open` is the number of batches of keys that were offered to the other site and are not finished yet. `#bytes` is
-   * their total size.
-   */
+  /** The number of batches of keys that were offered to the other site and are not finished yet. */
   #open = 0;
+  /** The total size of the batches of keys that were offered to the other site and are not finished yet. */
   #bytes = 0;
   #isSpacing = false;
-  /**
-   * `#sentBytes` is the size of the states that were sent, but that the other site has not confirmed yet. `#queued` is
-   * the number of batches that may not be sent until that size drops below the window.
-   */
+  /** The size of the states that were sent, but that the other site has not confirmed yet. */
   #sentBytes = 0;
+  /** The number of batches that may not be sent until the size of the unconfirmed states drops below the window. */
   #queued = 0;
   readonly #confirmed = new Signal();
   /**
@@ -238,8 +234,11 @@ export class Sender {
 
   /**
    * Builds the message with the states that the other site wants from a batch, and returns it with the digests sent for
-   * each key. A key goes back to the backlog instead in three cases: its offer only asked whether the other site lacks
-   * it, it could not be read, or its state has outgrown the memory that the other site has reserved for the batch.
+   * each key. A key goes back to the backlog instead, for a later batch, in three cases:
+   * - The batch has no room for its state (`isAsked`). An offer may list such extra keys, to find out quickly which of
+   *   them the other site already has.
+   * - Its state could not be read.
+   * - Its state has outgrown the memory that the other site has reserved for the batch.
    */
   #statesOf(
     batch: number,

@@ -239,8 +239,10 @@ export class SiteFeeds {
    * Adds the keys that a member has read from its change feeds to the backlog. Keys that the link does not replicate,
    * because of its prefix or because it is read-only, are left out, but the feed's cursor moves past them too (I1071).
    *
-   * The cursor's `count` includes only the keys that are replicated. So a change of that count shows that the other
-   * site has received something since it last saved its position (`hasUnsavedKeys`).
+   * The new cursor is queued with the keys, and counts as reached only once the other site has confirmed them. Its
+   * `count` is the number of keys from that feed so far, without those that were left out. So if a reached cursor has
+   * another count than the saved one, the other site has received keys since it last saved its position
+   * (`hasUnsavedKeys`).
    */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
     const { environment, linked } = this.options;

@@ -107,15 +107,18 @@ export class BucketFacts {
     });
   }
 
-  /** Returns why the entry cannot be published, for example because it is too large, or undefined if it can. */
+  /**
+   * `entry` has the settings and the deletion that this member wants to gossip for the bucket. Returns why that cannot
+   * be published as a fact, for example because it is too large, or undefined if it can.
+   */
   problemOf(bucket: string, entry: BucketEntry): string | undefined {
     const slot = facts.encodeSlot(this.primitives, { ...entry, bucket, serial: Number.MAX_SAFE_INTEGER });
     return facts.factProblem(this.primitives, `${facts.slotPrefix}0`, slot);
   }
 
   /**
-   * Publishes this member's entry for the bucket, in place of its previous one. An empty entry frees the numbered fact
-   * (slot) for another bucket. Calls for the same bucket must not overlap.
+   * Publishes `entry`, the settings and the deletion that this member gossips for the bucket, in place of the previous
+   * ones. An empty entry frees the numbered fact (slot) for another bucket. Calls for the same bucket must not overlap.
    */
   publish(bucket: string, entry: BucketEntry, done: Done): void {
     const isEmpty = entry.settings.size === 0 && entry.resetAt === NO_STAMP;

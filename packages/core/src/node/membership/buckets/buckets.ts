@@ -217,8 +217,10 @@ export class Buckets {
     if (this.#deletedAt.size === 0) return NO_STAMP;
     const bucket = this.#names.of(id);
     if (bucket !== SYSTEM_BUCKET) return this.deletedAt(bucket);
-    // The system bucket is where nodes keep their own data. A key there may hold data about any other bucket, and is
-    // deleted along with that bucket. So the latest of all deletions counts.
+    // The system bucket is where nodes keep their own data. A version there counts as deleted if it is about a deleted
+    // bucket, and is not newer than this bound. The key's id does not show which bucket that is, so return the
+    // timestamp of the latest deletion of any bucket. Older versions that are about other buckets stay (see
+    // `DeletedBuckets.remainsOf`).
     return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
   }
 
@@ -375,9 +377,10 @@ export class Buckets {
   /**
    * Publishes again what this member gossips about a bucket, if that is outdated. There are two such cases:
    *
-   * - It has settings from before the bucket's deletion.
-   * - This member has changed a single merge rule or index, and the bucket's complete setting `merge` or `indexes`
-   *   lacks such a change. Release 0.4 reads only those complete settings.
+   * - This member still gossips settings from before the bucket's deletion.
+   * - A change of a single merge rule or index is gossiped separately, and is also repeated in the setting `merge` or
+   *   `indexes`, which lists all of them and is all that release 0.4 reads. This member has made such a change, and
+   *   that list now lacks some member's change, because several were made concurrently.
    */
   #tidy(bucket: string): void {
     const isDue = this.#facts.hasOutdated(bucket, this.#self) || owesRepetition(this.#facts.merged(bucket), this.#self);
@@ -405,13 +408,13 @@ export class Buckets {
   }
 
   /**
-   * Applies `edit` to the bucket's *entry*, the settings and deletion that this member gossips for it, and publishes
-   * the result.
+   * Applies `edit` to what this member gossips about the bucket, its settings and its deletion (a `BucketEntry`), and
+   * publishes the result.
    *
-   * The entry includes all settings that are in effect, each with its original timestamp, and not only the changed
-   * ones. That matters if this member still gossips an outdated fact about the bucket in the format of release 0.1. Any
-   * setting in that fact that is still valid is repeated in the new entry, so the fact can be withdrawn once the entry
-   * is on disk.
+   * The result includes all settings that are in effect, each with its original timestamp, and not only the changed
+   * ones. That matters if this member still gossips an older fact about the bucket, in the format of release 0.1, which
+   * must be withdrawn after the bucket's deletion. That fact may be the only source of a setting that is in effect.
+   * Once the result is on disk, the fact can be withdrawn without losing any.
    */
   #write(bucket: string, edit: Edit, done: Reply<true>): void {
     const facts = this.#facts;

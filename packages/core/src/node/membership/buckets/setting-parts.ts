@@ -93,11 +93,13 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
 
 /**
  * A change of a single merge rule or index is stored as a setting of its own (a *part*), which release 0.4 does not
- * read. This function therefore repeats such changes in the bucket's complete settings `merge` and `indexes`.
+ * read. This function therefore repeats such changes in the settings `merge` and `indexes`, which list all rules and
+ * all indexes.
  *
- * A complete setting overrides all parts that are older than it. So it does not get the current time as its timestamp,
- * but its previous timestamp plus one. It thereby replaces its previous value, but stays older than the parts, and than
- * a user's concurrent change of the complete setting.
+ * Such a complete list overrides all parts that are older than it. With the current time as its timestamp, it would
+ * undo a part that another member has just made, and that this member has not heard of. It would also undo a user's
+ * concurrent replacement of the whole list. So it gets only its previous timestamp plus one, which is enough to replace
+ * its previous value. That timestamp must also exceed `resetAt`, up to which settings count as deleted with the bucket.
  */
 export function repeated(entry: BucketEntry, by: number, resetAt: Stamp): BucketEntry {
   return withWholes(entry, outdatedWholes(entry), by, (setting) =>

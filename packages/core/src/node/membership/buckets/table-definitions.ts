@@ -43,8 +43,8 @@ export class TableDefinitions {
   }
 
   /**
-   * Updates the bucket's table definition, and notifies the watchers if it has changed. `entry` is the merge of what
-   * all members publish about the bucket.
+   * Updates the bucket's table definition. If it has changed, this calls the listeners in this process that have
+   * registered with `follow`. `entry` is the merge of the settings that all members publish for the bucket.
    */
   apply(bucket: string, entry: BucketEntry): void {
     const setting = entry.settings.get(SETTING);

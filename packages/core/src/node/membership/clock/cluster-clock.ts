@@ -11,8 +11,9 @@ import type { Clock } from "../../../ports/clock.js";
 import type { ClockSaid } from "../../../wire/messages.js";
 
 /**
- * A delayed message makes its sender's clock look slow. So a new reading of a member's clock is ignored if it is behind
- * the previous reading by up to this much, unless that reading is itself older than this.
+ * A delayed message makes its sender's clock look slow. So if a member's clock seems to have fallen behind since the
+ * stored reading of it, the new reading is ignored. This constant limits that in two ways. The new reading is accepted
+ * if the clock has fallen behind by more than this time, or if the stored reading was taken longer ago than this time.
  */
 const LATE_MAX_MS = 10_000;
 /** The largest relative difference in speed that is assumed between two machines' clocks. */

@@ -25,8 +25,9 @@ const READING_MAX_MS = 1_000;
 export class Pauses {
   /** When the timer that detects pauses should fire next, on the monotonic clock. */
   #dueMs = Infinity;
-  /** `#stoodAtMs` is a moment near the beginning of the last pause, and `#wokeAtMs` is when that pause was noticed. */
+  /** A moment near the beginning of this process's last pause, on the monotonic clock. */
   #stoodAtMs = -Infinity;
+  /** When this process's last pause was noticed, on the monotonic clock. */
   #wokeAtMs = -Infinity;
   /**
    * When the process had read all requests that piled up during the last pause. Infinity while it is still reading
@@ -109,11 +110,13 @@ export class Pauses {
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
-    // After this process was paused, requests have piled up in its sockets. They count as read once the timer below
-    // fires on time, which shows that the event loop is idle. But that alone is not enough: Node.js accepts only one
-    // connection in each turn of the event loop, and on a busy machine very few turns may pass before the timer. So
-    // `queued`, which counts the waiting connections and requests that were taken in, must also stay unchanged while
-    // the timer runs.
+    // While this process was paused, requests have piled up in its sockets. Until it has read them all, it must treat
+    // each request as possibly so old that its sender has given up. It assumes that it has read them once the timer
+    // below fires on time, which shows that the event loop is idle.
+    //
+    // But that alone is not enough: Node.js accepts only one connection in each turn of the event loop, and on a busy
+    // machine very few turns may pass before the timer. So `queued` must also stay unchanged while the timer runs. It
+    // is a counter that rises whenever the process takes in a waiting connection or request.
     const { queued } = this.network;
     this.clock.after(READING_STEP_MS, () => {
       this.notice();

@@ -29,8 +29,9 @@ export interface BucketEntry {
    * The bucket's settings with a timestamp up to this one were deleted with the bucket. This is normally the time of
    * the deletion, `deletedAt`. It is higher if a setting had a later timestamp, because a clock was ahead.
    *
-   * Once the bucket's keys have been removed, `deletedAt` is cleared. This field then keeps the deletion's timestamp
-   * for as long as writes from before the deletion may be retried.
+   * The field has a second use. A retry of a write must ignore deduplication records from before the deletion, and so
+   * needs its time. But `deletedAt` is cleared once the bucket's keys have been removed. Its value is then moved to
+   * this field, in place of any higher one, and stays for as long as earlier writes may be retried.
    */
   readonly resetAt: Stamp;
 }
@@ -104,7 +105,11 @@ export function writeSlot(writer: Writer, slot: BucketSlot): void {
   }
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a fact in which a member gossips the settings and the deletion of one bucket (a *slot*).
+ *
+ * @throws MalformedError if the bytes are cut short, or a field is invalid, such as a timestamp that is out of range
+ */
 export function readSlot(reader: Reader): BucketSlot {
   const head = { serial: reader.uvarint(), bucket: reader.string() };
   const deletion = { deletedAt: readStamp(reader), resetAt: readStamp(reader) };
@@ -114,7 +119,12 @@ export function readSlot(reader: Reader): BucketSlot {
   return { ...head, ...deletion, settings };
 }
 
-/** @throws MalformedError */
+/**
+ * Validates a decoded fact in which a member gossips the settings of one bucket (a *slot*). Returns why the bucket's
+ * name or settings are not allowed, or undefined if they are.
+ *
+ * @throws MalformedError if the value of a setting is not JSON
+ */
 export function slotProblem(slot: BucketSlot): string | undefined {
   if (slot.bucket === "") return undefined;
   try {

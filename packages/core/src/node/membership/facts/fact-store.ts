@@ -45,7 +45,11 @@ export interface FactStoreOptions {
   readonly rng: Rng;
   readonly instance: number;
   readonly boot: number;
-  /** Verifies whether a gossiped claim about a start of this node really comes from its data directory. */
+  /**
+   * Gossip may say that this node has been started at another time, which would mean that a copy of its data directory
+   * is in use. This verifies such a claim: it must be signed with the secret key that only this node's directory, or a
+   * copy of it, contains.
+   */
   readonly proof: StartProof;
   readonly wallMs: () => number;
   readonly clock: Pick<Clock, "after">;
@@ -90,9 +94,12 @@ export class FactStore {
   #newsCount = 0;
   /**
    * A gossiped fact normally takes effect, by a call of the callbacks registered with {@link watch}, once it is on
-   * disk. Urgent facts, such as bucket settings, may take effect earlier. For each fact that did, this has the sequence
-   * number of the gossip message that brought it (`News.number`). When the facts of that message or an earlier one have
-   * finally been stored, the callbacks are not called for that fact again, since its value there is no newer.
+   * disk. Urgent facts, such as bucket settings, may take effect earlier. For each fact that did, this map has the
+   * sequence number of the gossip message that brought it (`News.number`).
+   *
+   * That keeps an old value from taking effect after a new one. Suppose that messages 5 and 6 each bring a value of the
+   * same fact, and that the value from message 6 has taken effect early. When the disk finally stores these messages,
+   * the callbacks are not called for that fact, neither for message 5 nor for message 6.
    */
   readonly #toldEarly = new Map<string, number>();
 
@@ -412,7 +419,12 @@ export function encodeSnapshots(primitives: Primitives, snapshots: readonly Orig
   return writer.take();
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes the facts of all members, which a joining node receives from the cluster (see {@link encodeSnapshots}). Each
+ * member's facts are cut off at the first invalid one.
+ *
+ * @throws MalformedError if the bytes are not a valid encoding, for example because they are cut short
+ */
 export function decodeSnapshots(primitives: Primitives, bytes: Uint8Array): OriginSnapshot[] {
   const reader = new Reader(primitives.text, bytes);
   const snapshots = Array.from({ length: reader.count() }, () => {
