@@ -61,8 +61,9 @@ export function mergedOrder(
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
     const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
-    // The first call of `mergedMoves` fails if any side's change record does not list its moves. The lines above may
-    // have dropped that side as superseded or unchanged, so try again with the remaining sides.
+    // Try `mergedMoves` a second time. That function merges the orders move by move, so it fails if some side has
+    // reordered the list concurrently, and its change record does not say which elements were moved. Such a side may
+    // since have been dropped from `sides`, as superseded or unchanged.
     moved = mergedMoves(path, sides, element);
     if (moved !== undefined) return { sides, moved };
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
@@ -75,12 +76,14 @@ export function mergedOrder(
 }
 
 /**
- * Puts first the sides whose change records show that they have reordered the list, because the merged order follows
- * the first side wherever the sides differ (`interleaved`). This matters if both sides have created the list. All
- * elements then count as added, and added elements are ignored when orders are compared, so the comparison cannot show
- * who has moved one.
+ * Sorts the sides of a list with ids so that those come first whose change records show that they have reordered the
+ * list. Wherever the sides' orders differ, the merged order follows the first side.
  *
- * Only versions from release 0.4 or later are preferred, so that older siblings still merge to the same value as
+ * This matters if Ada and Bob have concurrently created a list with the same ids, and Ada has then reordered hers. All
+ * elements count as concurrently added, and such elements are ignored when orders are compared. So the merge finds no
+ * conflict, and only this sorting makes Ada's order win.
+ *
+ * Only versions from release 0.4 or later are put first, so that older siblings still merge to the same value as
  * before. Such a version is recognized by the annex in its record.
  */
 function moversFirst(sides: readonly Side[]): Side[] {

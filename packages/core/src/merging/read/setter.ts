@@ -28,10 +28,13 @@ export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[])
 }
 
 /**
- * Whether the version might merely be a copy of an older value, as one of several siblings that a single write has
- * stored. An undo and an import write such siblings. So does a write that keeps a conflict open in a bucket without
- * change records. A conflicting value is shown with the site at which it was set, and the dot of such a version does
- * not tell that site.
+ * Whether `version` might merely be a copy of an older value. If so, its dot names the node that made the copy, and not
+ * the one that set the value. The caller must then not use that dot to tell users at which site a conflicting value was
+ * set.
+ *
+ * Such copies come from writes that store several siblings at once, one for each conflicting value: an undo, an import,
+ * or a write that keeps a conflict open in a bucket without change records. `all` has the key's versions, among which
+ * this looks for another sibling of the same write.
  */
 export function mayBeRewritten(version: MergeVersion, all: readonly Pick<Side, "version">[]): boolean {
   const { changes, origin, clock, dot } = version;

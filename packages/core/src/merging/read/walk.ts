@@ -152,12 +152,14 @@ export class Walk {
   /**
    * Step 2 of merging a path. Objects, sets and lists with ids are merged member by member, or element by element.
    *
-   * This step is skipped for a conflicting value that a write has stored again to keep its conflict open. That write
-   * had read the other conflicting values, so any member that only they have would seem to have been removed by it.
+   * This step is normally skipped if a side is a carried conflicting value, one that a write has stored again to keep
+   * its conflict open. That write had read the other conflicting values, so any member that only they have would seem
+   * to have been removed by it.
    *
-   * There is one exception. After two lists came into conflict, an operator may have given their path a merge rule,
-   * such as `set` or `by`, that says how to merge them element by element. This step then does so, which can end the
-   * conflict. The exception holds only as long as no step has dropped any of the conflicting values (`isSifted`).
+   * Carried values are merged all the same if the path has the merge rule `set`, or a rule that names its elements' ID
+   * field, such as `{ by: "sku" }`. An operator may have added the rule after two lists came into conflict, and merging
+   * them by that rule can end the conflict. This is tried only while all conflicting values still take part, and not
+   * after a later step has dropped some and has started the merge of the path again (`isSifted`).
    */
   #mergeByParts({ path, sides, isSifted }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -226,12 +228,14 @@ export class Walk {
   }
 
   /**
-   * Merges concurrent edits that were made to the values of an open conflict. Each group in `branches` has the edited
-   * copies of one conflicting value, and is merged into one value again.
+   * Merges concurrent edits that were made inside the values of an open conflict. Suppose that the objects X and Y are
+   * in conflict, and that Ada and Bob concurrently edit a field of that path. Each of their writes stores both X and Y
+   * again, so there are two copies of each. A group in `branches` has the copies of one conflicting value, and is
+   * merged into one value again.
    *
-   * Two edits within a group may conflict with each other. In the group of the newest value, each outcome then becomes
-   * a conflicting value of its own. The other groups just take the newer edit. That loses no edit, because a writer who
-   * edits a path in conflict has the edit applied to every conflicting value, so the newest group has it too.
+   * Ada's and Bob's edits may conflict with each other. The group of the newest conflicting value then gives two
+   * conflicting values, one with each edit. The other groups just take the newer edit. That loses neither edit, because
+   * a writer's edit is applied to every conflicting value, so the newest group has both.
    */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     if (branches[0]?.length === sides.length) {
@@ -259,9 +263,12 @@ export class Walk {
   #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
     const plainly = withoutCarrying(path, group);
     const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-    // The objects or lists in `group` are merged into one new side, which needs an entry in the change record. If they
-    // are edited copies of one conflicting value, the new side keeps that value's entry, which says when and by which
-    // write it was set. Otherwise it is a new value, whose entry covers the changes of all of `group`.
+    // The objects or lists in `group` are merged into one new side. Later steps of the merge read from a side's entry
+    // when and by which write its value was set, so the new side needs an entry too.
+    //
+    // The sides in `group` may be copies of one conflicting value, which different writers have edited while its
+    // conflict was open (`isEdited`). The result is then still that conflicting value, and keeps its entry. Otherwise
+    // the result is a new value, whose entry names the changes of all sides in `group`.
     const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
     const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
     const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
@@ -275,11 +282,11 @@ export class Walk {
 
   /**
    * If one writer has removed a value or changed its type, that is a conflict, but the other writers' edits of the
-   * value should still merge with each other (I1473). This merges them, and returns the resulting sides.
+   * value should still merge with each other (I1473). This merges those edits, and returns the resulting sides.
    *
-   * If those edits also conflict with each other, they are not merged, and each stays a conflicting value as it was
-   * written. Partly merged values would all name the same writes in their marks, so later merges could not tell them
-   * apart.
+   * If the edits also conflict with each other, they are not merged, and each stays a conflicting value as it was
+   * written. Merging them would give several values, each with parts from all those writers, and so each with the same
+   * marks. Later merges recognize a conflicting value by its marks, and could not tell these values apart.
    */
   #mergeAlike(path: MergePath, sides: readonly Side[]): Side[] {
     const merged = alikeAmong(path, sides)

@@ -109,8 +109,9 @@ export function encodeAnnex(
 }
 
 /**
- * The size of the annex, or 0 if there is none. `front` has the bytes that are stored before a change record: its
- * receipts, and then its annex.
+ * The size in bytes of a change record's annex, or 0 if the record has none. An encoded record may begin with a section
+ * that precedes its tree of entries, and `front` is that section. It has the receipts of the increments of counters,
+ * followed by the annex, whose last bytes give its size.
  */
 export function annexBytes(front: Uint8Array): number {
   const size = front.at(-1) === FORMAT && front.length >= TAIL_BYTES ? u32At(front, front.length - 5) : 0;
@@ -130,7 +131,11 @@ export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSp
   }
 }
 
-/** Decodes the provenances in the annex, and attaches each to its entry in the record `root`. @throws MalformedError */
+/**
+ * Decodes the provenances in a change record's annex, and attaches each to its entry in the record's tree, `root`.
+ *
+ * @throws MalformedError if the annex has a wrong checksum, or its bytes do not follow the format.
+ */
 export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: MergeVersion, text: TextCodec): void {
   if (annex.length === 0) return;
   const reader = readerOf(annex, text);

@@ -16,8 +16,10 @@ import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type PathEntry, type
  */
 const BIRTH: Kept = { kind: "plain", json: "" };
 /**
- * An object or a list from which this many children were removed is treated as a collection. Its record will eventually
- * be too full to list all removals, so it should keep which write created each child.
+ * If at least this many members or elements were removed from an object or a list, more removals are expected, and its
+ * change record will eventually be too full to list them all. The record then takes care to keep which write created
+ * each remaining child. That makes up for the lost removals: a version that lacks a child, and has not seen the write
+ * that created it, cannot have removed it.
  */
 const REMOVED_PARTS_MIN = 4;
 
@@ -68,13 +70,16 @@ export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): 
 }
 
 /**
- * Returns a function that preserves which write created a path (its *birth*) when a later write changes the path. For a
- * child of `parent`, the function copies the birth from its `old` record node to its new `node`.
+ * Returns a function that preserves which write created a path, when a later write changes that path. The function is
+ * called for a child of `parent` in the change record, and copies the creating write from the child's `old` node to its
+ * new `node`.
  *
- * The birth takes the place of one of the entry's earlier values, of which there can be only two. If both are in use,
- * the birth is normally given up. But if many children of `parent` have been removed, it replaces the older value. Such
- * a record will probably become too large to list every removal. A merge then needs the births to tell whether a
- * version that lacks a child has removed it, or has never seen it.
+ * An entry's list `earlier` has room for two items. These are normally earlier values, but the last may name the
+ * creating write instead. If the new entry already has two earlier values, the creating write is normally forgotten.
+ *
+ * But if many children of `parent` have been removed, the creating write replaces the older of the two values. The
+ * change record will then probably become too large to list every removal. Without that list, a merge needs the
+ * creating write to tell whether a version that lacks the child has removed it, or has never seen it.
  */
 export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, old?: ChangeNode) => ChangeNode {
   let isCollection: boolean | undefined;
@@ -83,9 +88,13 @@ export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, 
     const birth = entry?.marks === OWN && old?.entry !== undefined ? birthOf(old.entry) : undefined;
     if (entry === undefined || birth === undefined || node.children !== undefined || birthOf(entry)) return node;
     const [first, second] = entry.earlier;
-    // The write that created the path would be stored as a second item in the entry's list of earlier values. Do not
-    // store it for an element of a set, or for an entry that resolves a conflict. The latter has the marker `open` as
-    // its only item. With a second item, it would look like the entry of a carried conflicting value.
+    // The write that created the path would be stored as a second item in the entry's list of earlier values. Leave it
+    // out in two cases:
+    // - The entry resolves a conflict, so its only item is the marker `open` ("there was a conflict here"). That marker
+    //   followed by a second item is how a merge recognizes a carried conflicting value, so the conflict would seem to
+    //   be still open.
+    // - The path is an element of a set. The creating write serves to rule out that a concurrent version has removed
+    //   the path, but in a set an addition wins over a concurrent removal anyway.
     if (first?.kept.kind === "open" || parent?.shape === "[]") return node;
     if (second !== undefined && !(isCollection ??= hasLostParts(parent as ChangeNode))) return node;
     return leafOf({ ...entry, earlier: [...entry.earlier.slice(0, 1), ...bornAt(birth)] });

@@ -82,13 +82,15 @@ export function carriedEntry(
 
 /**
  * Suppose that a write resolves a conflict at `/a`, and leaves another at `/b` open. It stores one version for each
- * conflicting value of `/b`, and only the last of these has the resolution of `/a`. The others still hold the newest
- * conflicting value at `/a`. This creates their entry for `/a`. The resolving version must have seen all marks of that
- * entry, so that the resolution supersedes the old value in a merge.
+ * conflicting value of `/b`, and only the last of these has the resolution of `/a`. The other versions still hold the
+ * newest conflicting value at `/a`, and this creates their entry for `/a`. The resolving version must have seen all
+ * marks of that entry, so that the resolution supersedes the old value in a merge.
  *
- * Normally the entry is `joined`, whose marks are those of all conflicting values of `/a`. If those are too many, it
- * gets only the marks of the newest value. A list of marks that is too long would be replaced by the version's own dot.
- * The resolving version has not seen that dot, so the conflict would return.
+ * Normally the result is `joined`, an entry with the marks of all conflicting values of `/a`. If that has more than
+ * `CANDIDATE_MARKS_MAX` marks, the result has only the marks of the newest value.
+ *
+ * The reason for this limit is that encoding a record may replace an overlong list of marks by the dot of the version
+ * itself. The resolving version has not seen that dot, so the conflict at `/a` would return.
  */
 export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): PathEntry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);

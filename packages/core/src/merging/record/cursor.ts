@@ -30,9 +30,12 @@ export interface Above {
   /** The writes that may have removed this path or one below it, collected from all entries above. */
   readonly removals: Marks;
   /**
-   * The writes that may have removed the inheriting path itself, say `/a/b`, from its parent `/a`. It is set only if
-   * the entry of `/a` lists the removals of its direct children separately (`PathEntry.isShallow`). The field
-   * `removals` of this object then has only the writes that may have removed deeper paths, such as `/a/b/c`.
+   * The writes that may have removed a path, say `/a/b`, from its direct parent `/a`. This `Above` object is what
+   * `/a/b` takes over from the change record's entries for `/a` and the root.
+   *
+   * The field is set only if the entry of `/a` lists the removals of its direct children separately
+   * (`PathEntry.isShallow`). `Above.removals` then has only the writes that may have removed deeper paths, such as
+   * `/a/b/c`.
    */
   readonly gone?: Marks;
 }
@@ -61,8 +64,9 @@ export class Cursor {
   }
 
   /**
-   * The marks of this path without those of the entries below it. They cover the changes of the path itself, and of its
-   * descendants that have no entries.
+   * The dots of the writes that last changed this path, leaving out the changes that have their own entries further
+   * down in the change record. For example, if `/address/city` has an entry and `/address/zip` has none, the result for
+   * `/address` stands for the changes of `/address` itself and of `zip`, but not for those of `city`.
    */
   get ownMarks(): Marks {
     const { value, above } = this;
@@ -108,9 +112,12 @@ export class Cursor {
   }
 
   /**
-   * Returns a cursor whose record fits a split of the value in this shape (object, set, or list with some ID field). If
-   * the record was made for another shape, its child nodes do not match the parts, so they are replaced by one entry
-   * that is an upper bound of them all.
+   * Prepares this path for being merged or compared part by part. `shape` says what the parts of its value are: the
+   * members of an object, the elements of a set, or the elements of a list with a certain ID field.
+   *
+   * Normally this returns the same `Cursor` (the path's value with its node in the change record). But the node's
+   * children may have been recorded for another shape, such as another ID field, and then do not match the parts. In
+   * that case the result has a single entry instead, which is an upper bound of all changes at and below the path.
    */
   shaped(shape: Shape): Cursor {
     return this.node?.children === undefined || this.node.shape === shape ? this : this.bounded(this.marks);
@@ -125,8 +132,12 @@ export class Cursor {
   }
 
   /**
-   * The tally of this counter (the rule `sum`): what each actor has added. If the record stores none, one is derived.
-   * It then counts only the last change, and only if the record has the value before that change.
+   * The tally of this counter (the rule `sum`): what each actor has added.
+   *
+   * The change record may store no tally, for example if the path got the rule only after its last write. A tally is
+   * then made up. If the record has the number from before the last change, the tally has one total, the difference
+   * between the two numbers. Otherwise it has no totals, so the whole present number counts as the counter's start
+   * value.
    */
   get tally(): Tally {
     const { value, entry } = this;

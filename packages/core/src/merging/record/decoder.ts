@@ -1,4 +1,8 @@
-/** Reads the nodes and entries of a change record, and fills in the dot and the stamp of its version. */
+/**
+ * Decodes the tree of a change record from its bytes. A write encodes its record before it has a dot and a timestamp,
+ * so the entries for its own changes have placeholders for both. The decoder replaces those by the dot and the
+ * timestamp of the version that stores the record.
+ */
 import { MalformedError, type Reader } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
 import { ChainActor, compareActors, type Actor, type Dot } from "../../versions/actor.js";

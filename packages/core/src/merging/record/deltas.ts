@@ -36,17 +36,21 @@ const BRIDGE_KEY = /* @__PURE__ */ Uint8Array.of(4);
 
 interface Delta {
   /**
-   * The key that encrypts this delta is secret-shared as a line whose height at 0 is the key. `keyShare` is the line's
-   * height at this `x`, so two versions with different `x` can recover the key together. If `x` is 0, one version alone
-   * can read the value.
+   * The key that encrypts this diff is split into secret shares (Shamir's scheme). Each share is a point on a straight
+   * line whose height at 0 is the key, and this version's point is (`x`, `keyShare`). So two versions with different
+   * `x` can recover the key together. If `x` is 0, `keyShare` is the key itself, and one version alone can read the
+   * earlier value.
    */
   readonly x: number;
   readonly keyShare: Uint8Array;
   /**
-   * The earlier value, as a diff against the value that replaced it: the ranges to copy from that value, and the
-   * remaining text, encrypted with the key of which `keyShare` is a share. A later write may replace the value from
-   * which the ranges are copied, and then adds a second encrypted diff (`bridge`) that restores them. So if there are
-   * ranges, the encrypted bytes begin with the key for that second diff.
+   * The earlier value v1, as a diff against the value v2 that replaced it. The diff has the ranges of characters to
+   * copy from the JSON of v2, and the rest of v1 as encrypted text. `keyShare` is a secret share of the key for that
+   * text.
+   *
+   * If a later write replaces v2, it adds a second diff (`bridge`) that restores the copied characters, and encrypts
+   * that with a hash of v2. Whoever recovers v1 needs that hash, but no longer has v2. So if there are ranges to copy,
+   * the hash is stored in advance, at the start of this diff's encrypted text.
    */
   readonly layer: Layer;
   /**
@@ -111,13 +115,14 @@ export class DeltaSealer {
   }
 
   /**
-   * Seals `value`, which is the old value or one of its lines, as a digest and an encrypted diff against the new value
-   * (a delta). Returns undefined if `value` is too short for that to pay, and the caller then seals it as a whole. This
-   * decision must depend on `value` alone, because two writers can recover it only if both have sealed it in the same
-   * way.
+   * Seals `value`, which is the path's old value or one line of that text, as a digest and an encrypted diff against
+   * the new value (a delta). Returns undefined if `value` is too short for that to pay, and the caller then seals it as
+   * a whole. This decision must depend on `value` alone, because two writers can recover it only if both have sealed it
+   * in the same way.
    *
-   * The diff's encryption key is the height at 0 of a secret line, and this version stores the line's height at one x.
-   * `point` returns that x. If it returns 0, the key itself is stored, and the value stays readable.
+   * The result has one secret share of the diff's encryption key, and any two different shares reveal the key (Shamir's
+   * scheme). `point` returns the number that selects this writer's share, its x coordinate. For a value that need not
+   * be hidden, the caller's `point` returns 0. That share is the key itself, so the value stays readable.
    *
    * If more than `charsMax` characters of `value` are missing from the new value, only the digest is kept.
    */
@@ -180,10 +185,13 @@ export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hash
     const delta = decoded(sealed, hashing);
     return delta === undefined ? [] : { ...delta, successor, digest: sealed.digest };
   });
-  // Decrypting a delta (an earlier value stored as a diff) takes two versions' secret shares of its key. A version from
-  // an earlier release has no share of the key, but one of the whole value, which does not help. Still, a delta that
-  // copies all of the earlier value from the new one has nothing to decrypt. So if there is a version from such a
-  // release, try the deltas with a dummy key, and let the digest show whether that worked.
+  // A delta stores an earlier value as a diff: the ranges to copy from the new value, which are readable, and the
+  // remaining text, which is encrypted. The key takes the secret shares of two versions. A version from an earlier
+  // release has a share of the whole value instead, which does not help to find the key.
+  //
+  // But if the ranges make up all of the earlier value, no key is needed. So if there is a version from such a release,
+  // try the deltas with a dummy key. The loop below accepts a result only if it matches the stored digest of the
+  // earlier value.
   const hasWhole = shares.some(({ sealed }) => sealed.share !== undefined && !isDelta(sealed));
   const key = keyFrom(deltas) ?? (hasWhole ? new Uint8Array(KEY_BYTES) : undefined);
   if (key === undefined) return undefined;
@@ -195,10 +203,13 @@ export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hash
 }
 
 /**
- * Seals an earlier value that is stored as an encrypted diff (a delta) again with a new salt: it recomputes the digest,
- * and the secret share of the encryption key. The salt contains the dots of the writes that set the value, and an
- * import or an undo renames those. `value` is the sealed value in the clear. Returns undefined if `sealed` has no
- * delta.
+ * Updates a sealed earlier value after an import or an undo has renamed the dots of the writes that set it. This is for
+ * a value that is stored as an encrypted diff (a delta), and returns undefined for any other. `value` is that earlier
+ * value in the clear.
+ *
+ * The old dots were part of the salt for two things: the value's digest, and the secret share of the key that encrypts
+ * the diff. Both are computed again with the new `salt`. The key itself does not depend on any dots, so the encrypted
+ * diff stays as it is.
  */
 export function withSalt(sealed: Sealed, value: Json, salt: string, trail: Trail): Sealed | undefined {
   const { hashing } = trail;
@@ -223,12 +234,14 @@ function jsonOf(delta: Delta, key: Uint8Array, successor: Successor, hashing: Ha
 }
 
 /**
- * Derives an encryption key by hashing a path and `json`. For the diff that stores an earlier value, `json` is that
- * earlier value itself. For the second diff that a later write adds (`Delta.bridge`), it is the value in between, from
- * which the first diff copies.
+ * Derives an encryption key by hashing a path and `json`. Suppose that the path held v1, then v2, and then v3. The diff
+ * that rebuilds v1 from v2 is encrypted with the key for v1. The write of v3 adds a second diff (`Delta.bridge`), which
+ * restores what the first one copies from v2, and is encrypted with the key for v2. `purpose` says which of the two
+ * kinds of key is wanted.
  *
- * The digest of a sealed value also hashes the dots of the writes that set it, but the key cannot. A writer does not
- * know its own dot yet, and an import or an undo renames the dots of other writes.
+ * The digest of a sealed value is also salted with the dots of the writes that set the value, but these keys cannot be.
+ * The write of v2 must already store the key for v2, and does not know its own dot yet. And an import or an undo
+ * renames dots, which would change the keys of diffs that are already encrypted.
  */
 function keyOf(purpose: Uint8Array, json: string, trail: Trail): Uint8Array {
   return trail.hashing.keyedHash(purpose, bytesOf(trail.salt([]) + json, trail.hashing)).slice(0, KEY_BYTES);
@@ -268,12 +281,13 @@ function nonceOf(x: number): Uint8Array {
 }
 
 /**
- * The nonce for encrypting `Delta.bridge`. An earlier value is stored as a diff against the value that replaced it
- * (`layer`), encrypted so that overwritten data is not readable. When that value is replaced in turn, a second
- * encrypted diff, the bridge, rebuilds the text that `layer` copies from it.
+ * The nonce for encrypting `Delta.bridge`. Suppose that a path held v1, then v2, and now holds v3. The change record
+ * stores v1 as an encrypted diff that copies parts of v2 (`layer`). Since v2 is gone, a second encrypted diff, the
+ * bridge, rebuilds those parts from v3.
  *
- * The bridges of all lines of a text use the same key, so each needs its own nonce. The first encrypted bytes of
- * `layer` serve, because they differ between lines.
+ * If v1 is a text, each of its long lines may have its own `layer` and bridge. All these bridges are encrypted with the
+ * same key, so each needs a different nonce. The first encrypted bytes of `layer` serve, because they differ between
+ * lines.
  */
 function bridgeNonceOf({ layer }: Delta): Uint8Array {
   return layer.secret.subarray(0, KEY_BYTES);
@@ -318,8 +332,9 @@ function encoded({ x, keyShare, layer, bridge }: Delta, { text }: Hashing): Uint
 }
 
 /**
- * Decodes the delta in a sealed value. Returns undefined if its `share` field holds no delta, a delta in a later
- * format, or malformed bytes.
+ * Decodes the encrypted diff (`Delta`) by which a change record stores a long earlier value. The diff is kept in the
+ * field `share`, which for other sealed values has a secret share of the whole value, so that earlier releases can
+ * still read the record. Returns undefined if that field holds no diff, a diff in a later format, or malformed bytes.
  */
 function decoded(sealed: Sealed, { text }: Hashing): Delta | undefined {
   if (!isDelta(sealed) || sealed.share?.[4] !== REVISION) return undefined;

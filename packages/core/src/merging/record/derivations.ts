@@ -1,12 +1,16 @@
 /**
  * Creates and recognizes the change record's entries for *derived* values: defaults and migrated fields that a client's
- * schema has computed, and that the application has then stored as the schema gave them (write/derived.ts). A merge
+ * schema has computed, and that the application has then written back without editing them (write/derived.ts). A merge
  * lets any real change win over such a value.
  *
- * The format has no flag for this, so the entry is recognized by a combination of fields that an ordinary write does
- * not produce. `isExact` is false, and both `marks` and `removals` (the writes that may have removed paths below) name
- * the storing write. The entry also has a tally, as a counter does, but without totals. The tally's `base` names the
- * writes from whose data the value was derived.
+ * The record's format has no flag for "derived". Such an entry is instead recognized by three properties, which an
+ * ordinary write never produces together:
+ * - It is only an upper bound (`isExact` is false).
+ * - Its `marks` and its `removals` (the writes that may have removed paths below) are equal. Both name the write that
+ *   stored the value.
+ * - It has a tally, as a counter does, but without any totals.
+ *
+ * That tally's field `base` is used to name the writes from whose data the value was derived.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Cursor } from "./cursor.js";
@@ -18,8 +22,10 @@ import { boundOf, eachEntry, type PathEntry } from "./record.js";
  * stores unchanged. `since` names the writes from whose data the value was computed. Against a version that has seen
  * those writes, a merge does not count the value as a change.
  *
- * A caller may pass this write itself as `since`. The value then does count as a change, and the entry only shows that
- * a schema was at work, for example by giving IDs to a list's elements.
+ * A caller may pass this write itself as `since`. No concurrent version has seen this write, so the value then counts
+ * as a change like any other. That is done for a list to whose elements the schema has given IDs. The entry tells a
+ * merge that the IDs came from a schema, so that another version may have the same elements with different IDs, or with
+ * none.
  */
 export function derivationEntry(since: Marks): PathEntry {
   return { ...boundOf(OWN, OWN, OWN_STAMP), tally: { base: since, totals: [] } };
@@ -32,10 +38,13 @@ export function isDerivation(entry: PathEntry | undefined): boolean {
 }
 
 /**
- * Notes in the entry of a removed field that a schema migration has removed it, and not a user. `since` names the
- * writes whose data was migrated. The enclosing object can then still count as only derived (see
- * {@link isOnlyDerived}). The entry still proves that the field was removed (`isExact`), so the removal conflicts with
- * a concurrent change of that very field.
+ * Notes in the entry of a removed field that a schema migration has removed it, and not a user. The note has the same
+ * form as for a derived value: a tally without totals, whose `base` is `since`, the writes whose data was migrated.
+ *
+ * A merge lets a real change of an object win over a version in which only a schema has changed that object
+ * ({@link isOnlyDerived}). Without the note, the removal would look like a user's change of the enclosing object, and
+ * would prevent that. The entry still proves that the field was removed (`isExact`), so the removal conflicts with a
+ * concurrent change of that very field.
  */
 export function withDerivedRemoval(entry: PathEntry, since: Marks): PathEntry {
   return { ...entry, tally: { base: since, totals: [] } };

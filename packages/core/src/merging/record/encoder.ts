@@ -1,4 +1,4 @@
-/** Writes the nodes and entries of a change record. */
+/** Encodes the tree of a change record as bytes (docs/formats/changes.md). */
 import type { Writer } from "../../base/bytes.js";
 import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { storedTotals } from "./assignments.js";
@@ -73,7 +73,11 @@ export class Encoder {
     if (hasChildren) eachDecodedChild(node, this.#child, this.#copy);
   }
 
-  /** Writes the flags of a node, and then its entry, if it has one. */
+  /**
+   * Encodes the start of one `ChangeNode`, the element of a change record's tree that stands for one path. First comes
+   * a byte of flags, which says among other things whether the path has an entry and whether it has children. The entry
+   * follows, if there is one.
+   */
   entry(entry: PathEntry | undefined, hasChildren: boolean): void {
     const flags = (entry === undefined ? 0 : flagsOf(entry)) | (hasChildren ? CHILDREN : 0);
     this.writer.u8(flags);

@@ -56,11 +56,13 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
   const measures: Measures = { sizes: [], marksMax: 0 };
   let bytes = encodeRecord(root, fitting, false, measures);
-  // Encode the record again in two cases:
+  // Encode the change record again in two cases:
   // - A list of marks is too long. `shortenMarks` replaces it by a shorter upper bound.
   // - The record is above its usual size limit, and the encoder has copied some subtrees from the old record without
-  //   decoding them. `limitOf`, which may allow a higher limit, needs the size of every node, and the encoder measures
-  //   only decoded ones. Here `shortenMarks` is called because visiting all nodes decodes them.
+  //   decoding or measuring them. A record may exceed that limit for the entries that merges need most, such as those
+  //   of counters, but `limitOf` needs the size of every entry to work out by how much. In this case `shortenMarks` is
+  //   called only for its side effect: it visits the whole tree, which decodes it, so that the second encoding measures
+  //   everything.
   if (measures.marksMax > MARKS_MAX || (measures.hasCopies === true && bytes.length > recordBytesMax(valueBytes))) {
     shortenMarks(root, fitting.read);
     measures.sizes = [];
@@ -187,10 +189,11 @@ class Trimmer {
    * Shrinks a change record that is too large even without its earlier values, and now takes `size` bytes. Returns the
    * new size. It tries these steps in order, until the record fits into `room` bytes:
    * 1. Drop the entries that are no longer recent.
-   * 2. Switch to the compact format, which writes equal entries only once. If that saves little, first try to do
-   *    without it, by dropping more entries of earlier writes.
-   * 3. Drop any entries of earlier writes, the oldest first.
-   * 4. Drop the largest of the values that carried conflicts keep from before the conflict.
+   * 2. If the compact format, which writes equal entries only once, would save little: keep the ordinary format, and
+   *    drop entries of earlier writes, the oldest first. This is undone if it is not enough.
+   * 3. Switch to the compact format, and drop entries of earlier writes, the oldest first.
+   * 4. The entry of a carried conflicting value also stores what its path held before the conflict. Drop the largest of
+   *    those old values.
    * 5. Drop entries of the write that is being recorded too, but only down to `roomMax` bytes.
    */
   #shrink(size: number, room: number, roomMax: number): number {

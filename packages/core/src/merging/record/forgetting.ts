@@ -50,11 +50,15 @@ export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): C
 }
 
 /**
- * Folds the entries of children that are dropped from a change record into their parent's entry, which then covers all
- * their changes. For a child that a write had removed, the dots go into the entry's `removals`, which only apply to
- * missing paths. In `marks` they would make the remaining children look changed (I626).
+ * When a change record is trimmed, this folds the entries of `dropped` children into the entry of their parent, so that
+ * none of their changes is hidden.
  *
- * `own` is the parent's entry, if it has one. `nearest` is that entry, or else the one that the parent inherits.
+ * An entry has two lists of dots. `marks` stands for the changes of the children that the value still has, and
+ * `removals` for the writes that may have removed the children that it lacks. The dots of a removed child go only into
+ * `removals`. In `marks` they would make the remaining children look changed (I626).
+ *
+ * `own` is the parent's entry, if it has one. `nearest` is the entry that applies to the parent: `own`, or else that of
+ * the nearest enclosing path.
  */
 function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, dropped: readonly PathEntry[]): PathEntry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
@@ -99,9 +103,12 @@ export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): Path
 }
 
 /**
- * A change record's entry without the earlier values of its path. It still says which write created the path. If the
- * entry carries a conflicting value, it loses only the value from before the conflict. It keeps the marker `open` and
- * the writes that set the conflicting value, so a merge still finds the conflict.
+ * A change record's entry without the earlier values of its path. It still says which write created the path.
+ *
+ * The entry of a carried conflicting value is treated differently. Its list `earlier` has two items: a marker which
+ * says that the path is in conflict, and the value that the path had before that conflict. Each also names writes that
+ * set or edited the conflicting value. A merge needs both items to find the conflict, so both stay, and only the old
+ * value in the second is replaced by the marker, which there means "not known".
  */
 export function withoutValues(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;

@@ -4,9 +4,12 @@ export const ENTRY = 1;
 export const EXACT = 2;
 export const REMOVED = 4;
 /**
- * A flag for an encoded entry that has `removals`. That list has the dots of all writes that may have removed a path
- * below the entry, for removed paths that have no entry to name the exact write. With this flag alone, the list equals
- * the entry's marks, and is not stored. If `OTHER_REMOVALS` is set too, it is stored separately.
+ * A flag for an encoded entry whose list `removals` is not empty. A path that was removed does not always have an entry
+ * of its own that says which write removed it. For such paths, the `removals` of an enclosing path's entry name all
+ * writes that may have done so.
+ *
+ * With this flag alone, the list equals the entry's marks, and is not stored. If `OTHER_REMOVALS` is set too, it is
+ * stored separately.
  */
 export const REMOVALS = 8;
 /**

@@ -1,29 +1,39 @@
 /**
- * Each restart of a node adds new entries (a *lifetime*) to the vector clocks of the keys that it writes. A clock that
- * is full drops the oldest lifetimes. But change records still name writes from them, which no clock would then cover.
- * A writer that has seen a write from a much later start of the same node has seen those old writes too, so that later
- * dot stands in for them (I660). The clock must have at least `LATER_MIN` later lifetimes of the node, and the middle
- * one is used:
+ * Handles dots that a change record names, but that have been pruned from the version's vector clock (I660).
  *
- *     an entry names    a write from start 3 of node A
- *     the clock has     a write from each of the starts 11 to 20 of node A
- *     it is read as     the first write from start 16, as an upper bound
+ * Each start of a node adds a lifetime to the vector clocks of the keys that the node writes, and a full clock drops
+ * its oldest lifetimes. A change record may still name a write from a dropped lifetime. No clock covers that dot any
+ * more, so the write would forever look like a change that other versions have not seen.
+ *
+ * The dot is therefore replaced by one from a much later start of the same node. A node normally builds on its own
+ * earlier writes of a key, so whoever has seen the later write is taken to have seen the old one too:
+ *
+ *     the record names   a write from start 3 of node A
+ *     the clock has      a write from each of the starts 11 to 20 of node A
+ *     the replacement    the first write from start 16, as an upper bound
+ *
+ * The middle one of the later starts is chosen. Concurrent writers may not have seen the newest yet, and may already
+ * have pruned the oldest.
  */
 import type { Actor, Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { unionOf, type Marks } from "./marks.js";
 
+/**
+ * A dot that was pruned from a vector clock is replaced by a dot from a later start of the same node only if the clock
+ * has at least this many lifetimes from such later starts.
+ */
 const LATER_MIN = 8;
 
 /**
  * A change record may name a write of this actor that the version's vector clock no longer covers, because the clock
- * was pruned. This finds a dot to use instead: the first write after a much later restart of the same node. A node
- * normally builds on its own earlier writes of a key, so whoever has seen the later write is taken to have seen the old
- * one too.
+ * was pruned. A merge could then never tell that another version has seen that write. This finds a dot for the merge to
+ * test instead, from a later start of the same node. A node normally builds on its own earlier writes of a key, so
+ * whoever has seen the later write is taken to have seen the old one too.
  *
- * The clock may have writes from many later restarts of that node, and this takes the middle one of those restarts. It
- * is old enough that concurrent writers have seen it, and new enough that their clocks still have it. Undefined if
- * there are too few later restarts.
+ * Of the node's later starts that `clock` has, this takes the middle one, and returns its first write. That is a
+ * compromise: concurrent writers may not have seen the newest start yet, and may already have pruned the oldest.
+ * Undefined if there are fewer than `LATER_MIN` later starts.
  */
 export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot | undefined {
   const later = clock.lifetimes.filter((each) => each.instance === instance && each.boot > boot && each.runs[1] !== 0);

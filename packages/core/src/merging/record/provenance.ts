@@ -95,10 +95,15 @@ export interface Provenance {
    */
   readonly revision: 1 | 2;
   /**
-   * The writes that set the value which the list or text had when this provenance began. The items of that value are
-   * identified only by their index in it. Unless `isExact` is set, these dots are only an upper bound of those writes.
+   * A list or a text may already have items when a write first starts to track them in a provenance. This names the
+   * writes that had set that starting value. Its items have no known inserting write, and are identified only by their
+   * index in it. Unless `isExact` is set, these dots are only an upper bound of those writes.
    */
   readonly since: Marks;
+  /**
+   * Whether the writes in `since` are known to have set the value with which the tracking of items began. If not, they
+   * are only an upper bound.
+   */
   readonly isExact: boolean;
   /** For a text: the last write that changed its line endings from LF to CRLF, or back. */
   readonly lineEnds: Marks;
@@ -133,9 +138,12 @@ export function originOf(born: Marks, index: number): Origin {
 export const GONE_MAX = 32;
 
 /**
- * A moved element has a {@link weightOf weight}, which decides between concurrent moves of it. The weight is multiplied
- * by this number and added to the element's `index`. No write inserts this many items, so the two can be separated
+ * The field `Origin.index` of a list element packs two numbers, as `weight * WEIGHT_UNIT + number`. The number counts
+ * the items that one write has inserted or moved, from 0. No write has this many items, so the two can be separated
  * again.
+ *
+ * The {@link weightOf weight} says how much the element has been moved: 1 for each swap with a neighbor, and 2 for each
+ * other move. Of two concurrent moves of one element, the one with the higher weight wins.
  */
 const WEIGHT_UNIT = 2 ** 24;
 const WEIGHT_MAX = 2 ** 20;

@@ -108,9 +108,13 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   if (isSettled !== undefined) {
     for (const total of totals) {
       const { receipts, dot } = total;
-      // Always keep the newer half of a running total's receipts, even those of increments of which no duplicate exists
-      // so far (`isSettled`). A client may still retry such an increment. These receipts are stored with the value, so
-      // they recognize that retry even after all replicas have restarted, and have forgotten what they kept in memory.
+      // A receipt lets a merge notice that a write and its retry have both applied the same increment. It may be
+      // dropped once all attempts so far are known (`isSettled`), because no second one can then turn up from another
+      // replica.
+      //
+      // Even so, always keep the newer half of a running total's receipts, because a client may yet retry a recent
+      // increment. These receipts are stored with the value, so they recognize that retry even after all replicas have
+      // restarted.
       const stays = (at: number): boolean =>
         at >= receipts.length / 2 || !isSettled({ actor: dot.actor, n: numberAt(receipts, at).n });
       total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);

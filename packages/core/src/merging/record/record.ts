@@ -54,7 +54,7 @@ export interface CarriedConflict extends OpenPath {
 
 /** A conflicting value, with the history that a write needs to store it again in a new version. */
 export interface MarkedCandidate extends Candidate {
-  /** The writes that have set this value, and those that have edited it while the conflict was open. */
+  /** The writes that have set this conflicting value, and those that have edited it while its conflict was open. */
   readonly marks: Marks;
   /**
    * The writes that have set this conflicting value. Unlike `marks`, it leaves out writes that have only edited the
@@ -62,15 +62,18 @@ export interface MarkedCandidate extends Candidate {
    */
   readonly origin: Marks;
   /**
-   * The instance ID of the node that coordinated the last write in `origin`, if known. It shows at which site the value
-   * was set.
+   * The instance ID of the node that coordinated the write which set this conflicting value, if known. It tells users
+   * at which site the value was set. Later edits inside the value, made while its conflict was open, do not count.
    */
   readonly setter: number | undefined;
   readonly provenance: Provenance | undefined;
   /**
-   * An opaque marker, which is only compared by reference. Conflicting values that came out of the same item-by-item
-   * merge of lists or texts share one marker. A line or an element that they have in common then has the same identity
-   * in each, so a write need not match their items by content.
+   * An opaque marker, which is only compared by reference. Merging lists or texts item by item gives several
+   * conflicting values if writers have changed one item differently: one whole list or text for each content of that
+   * item. The values from one such merge share one marker.
+   *
+   * A later write that keeps the conflict open must find out which items the conflicting values have in common. For
+   * values with the same marker, it can compare the items' identities, and need not diff their contents.
    */
   readonly group: object | undefined;
   /**
@@ -134,8 +137,10 @@ export interface PathEntry {
    * Invariant: there are at most two (asserted). An entry keeps values only if it names a single write that is known to
    * have changed the path (`isExact`).
    *
-   * The list has two other uses. In any entry, its last element may hold no value, and name the write that created the
-   * path (births.ts). In the entry of a carried conflicting value, its two elements describe the conflict (carried.ts).
+   * This array is also used for two other things:
+   * - Its last item may hold no value, and only name the write that created the path (births.ts).
+   * - If the entry is for a carried conflicting value, the array has exactly two items. The first is a marker which
+   *   says that the path is in conflict, and the second has the path's value from before the conflict (carried.ts).
    */
   readonly earlier: readonly Earlier[];
   /**
@@ -163,11 +168,15 @@ export interface Earlier {
   readonly since: Marks;
   readonly kept: Kept;
   /**
-   * If the path is an element that was removed from a list: its former index.
+   * Normally this is set only if the path's last change has removed it. It is then the position that the removed
+   * element or member had in its list or object.
    *
-   * The entry of a carried conflicting value has two earlier values, and uses this field differently (`carriedEntry` in
-   * carried.ts). In the first, 0 means that it is not known which version changed the path (the conflict's kind is
-   * `unknown`). In the second, it is the index in `since` of the last write that set the conflicting value.
+   * The entry of a carried conflicting value reuses the field to store two details of its conflict (`carriedEntry` in
+   * carried.ts). Such an entry always has two `Earlier` objects:
+   * - In the first, the field gives the kind of conflict. Undefined means that concurrent writes are known to have
+   *   changed the path. 0 means that the versions differ, but it is not known which of them changed it.
+   * - In the second, `since` lists the writes that set the conflicting value, and the field is an index into that list.
+   *   It selects the dot whose node is reported as having set the value. Undefined means that this node is not known.
    */
   readonly at: number | undefined;
 }

@@ -17,12 +17,12 @@ export const RECENT = 14 * 86_400_000 * 1024;
  */
 export const DETAILS_BYTES_MIN = 192;
 /**
- * A change record may exceed its usual size limit to keep the entries of recent writes. This is how many entries of
+ * A change record may exceed its usual size limit to keep the entries of recent writes. At most this many entries of
  * each write get such extra space.
  *
- * A write that changes many paths needs no more than that. It leaves many equal entries, and the record's other
- * encoding, the compact format, stores equal entries only once. That encoding saves little if each write has only a few
- * entries, so those are the ones that need the space.
+ * The extra space is meant for many small writes, whose entries all differ. One write that changes a hundred paths
+ * needs none for most of them. Its entries name the same write, and so are largely equal, and a record that is too
+ * large can switch to an encoding that stores equal entries only once (the compact format).
  */
 const SMALL_WRITE_ENTRIES = 4;
 const BIRTH_BYTES = 7;

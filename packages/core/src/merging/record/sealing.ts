@@ -95,7 +95,10 @@ export function multiply(a: number, b: number): number {
   return product;
 }
 
-/** The multiplicative inverse, which is `a` to the power of 2^32 - 2. */
+/**
+ * The multiplicative inverse of `a` in the finite field GF(2^32), in which secret shares are computed. Recovering a
+ * value from two shares needs it for a division. In that field, the inverse is `a` to the power of 2^32 - 2.
+ */
 export function inverse(a: number): number {
   let power = 1;
   for (let bit = 0; bit < 31; bit++) power = multiply(multiply(power, power), a);

@@ -68,7 +68,10 @@ export interface StoredRecord {
 }
 
 export class StoredChildren extends Map<string, ChangeNode> {
-  /** The children that are not decoded yet. Decoded children are stored in the inherited `Map`. */
+  /**
+   * This class holds the children of one node in a change record's tree, and decodes each only when it is needed. This
+   * field has the children that are still encoded, by name. The decoded ones are in the `Map` that the class extends.
+   */
   readonly #closed = new Map<string, StoredChild>();
   /**
    * The names (tokens) of all children of this node of a change record, decoded or not, in their order. Undefined once

@@ -20,8 +20,12 @@ import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
 
 /**
- * The most running totals that one counter keeps, one for each actor. It is twice the number of siblings that a key may
- * have, so a total that is dropped belongs to an actor that no longer writes.
+ * The most running totals that one counter keeps, one for each actor. Beyond that, the totals of the actors that have
+ * been idle longest are dropped.
+ *
+ * Actors that write concurrently each leave a sibling, and this is twice the number of siblings that a key may have. So
+ * there is room for all actors that can be writing at one time, and a dropped total normally belongs to one that has
+ * stopped.
  */
 const TOTALS_MAX = 512;
 

@@ -46,8 +46,11 @@ let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string,
 
 export class Trail {
   #token: string | undefined;
-  // These fields cache this path's JSON Pointer, its tokens from the root (for `salt`), and whether it lies at or below
-  // a name that suggests a secret. Without them, each of the many paths below this one would walk up to the root.
+  // The next three fields are caches. Without them, each of the many paths below this one would walk up to the root.
+  // - `#pointer` is this path as a JSON Pointer.
+  // - `#tokens` is this path as a change record spells it, which goes into the salt for the digests of its earlier
+  //   values.
+  // - `#secrecy` is whether this path is at or below a field whose name suggests a secret, such as `password`.
   #pointer: string | undefined;
   #tokens: string | undefined;
   #secrecy: boolean | undefined;

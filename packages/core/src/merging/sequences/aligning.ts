@@ -23,15 +23,17 @@ import { reorderingOf } from "./keyed-lists.js";
 import { insertionOf, itemOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 import { knows } from "./slots.js";
 
-/** One version's item for a list element, with that version. */
+/**
+ * One version's copy (`item`) of a list element that several concurrent versions may have, together with that version.
+ */
 interface Member {
   readonly item: Item;
   readonly version: VersionSequence;
 }
 
 /**
- * One list element, with the item that stands for it in each version that has it. Invariant: `members` has at most one
- * item from each version.
+ * One list element across all concurrent versions. `members` has each version's copy of it, and `index` is the new
+ * identity that all those copies get. Invariant: `members` has at most one copy from each version.
  */
 interface Element {
   readonly index: number;
@@ -51,9 +53,12 @@ const EVIDENCE: readonly ((a: Member, b: Member) => boolean)[] = [
 /**
  * Whether every item of the sequence records which write inserted it.
  *
- * The items that a list already had when it first got a provenance are identified by their index at that moment. If two
- * versions got their provenances in different writes, equal indexes need not mean the same item. Their items can then
- * only be matched by the writes that inserted them.
+ * Items that were inserted after the list got its provenance always do (`born`). The older items are identified by
+ * their index at that moment, but may name their inserting write in addition (`firstBorn`), if the list had unique ids
+ * until then.
+ *
+ * This matters if two versions got their provenances in different writes. Equal indexes then need not mean the same
+ * item, so the items can only be matched by the writes that inserted them.
  */
 export function isDated({ revision, items }: Sequence): boolean {
   return (
@@ -66,9 +71,10 @@ export function isDated({ revision, items }: Sequence): boolean {
  * when it first got a provenance are identified by their index at that moment, and that moment may differ between
  * versions.
  *
- * This matches up the elements, and gives each the same new identity in all versions, so that the lists can be merged
- * item by item. The result looks as if the write that follows the merge had given the list its first provenance. Each
- * version must record which write inserted each element (see {@link isDated}).
+ * This finds each element's copies in all versions, mainly by their id and by the write that inserted them. So each
+ * version must record those writes (see {@link isDated}). It then numbers the elements from 0, and uses that number as
+ * the element's identity in every version. The returned versions thus seem to have started from one common list, and
+ * can be merged item by item.
  */
 export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
   const shapes = possibleShapes([[]], rule);

@@ -156,8 +156,11 @@ class DisputedEdit {
 
   /**
    * Returns another conflicting value (a rival) in the form in which the write stores it again. In the disputes that
-   * stay `open`, the rival keeps its own items. In the resolved ones it gets the items that the writer was shown, so
-   * that a merge sees only the written value as changed there.
+   * stay `open`, the rival keeps its own items.
+   *
+   * In the disputes that the write has resolved, the rival gets the items that the writer was shown, as they were
+   * before the write. To a later merge, the rival then seems not to have touched them. Only the version with the
+   * written value has changed them, so its items win without a conflict.
    */
   carry({ candidate, sequence, disputes }: Disputing, open: ReadonlySet<number>): MarkedCandidate {
     const itemsAt = (place: number): Item[] =>
@@ -216,9 +219,10 @@ class DisputedEdit {
       const written = textOf([...new Set([...left, ...this.#written])]);
       // One proof that the write contains the rival's changes is `hasAll`: the written lines have every word that the
       // rival has added, and none that it has removed. It does not matter whether this write has put the words there,
-      // or whether they were in the shown lines already. Comparing words cannot show whether the write includes the
-      // removal of a whole line. So this proof counts only if the rival has at least as many lines in this dispute as
-      // the write has left there.
+      // or whether they were in the shown lines already.
+      //
+      // This proof does not count if the rival has fewer lines in this dispute than the written text. The rival may
+      // then have removed a whole line that the written text still has, and comparing words would not notice that.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
         (rival.disputes.get(place)?.length ?? 0) >= left.length &&
@@ -234,12 +238,13 @@ class DisputedEdit {
   }
 
   /**
-   * Whether this write has edited an item so that it includes the changes from `ancestor` to `rival`, the item's
-   * content in another conflicting value. The item must have those changes `after` the write, and must have lacked them
-   * `before`.
+   * Whether this write has edited an item so that it includes the changes from `ancestor` to `rival`. `rival` is the
+   * item's content in another conflicting value, and `ancestor` its content before the conflict. The item must have
+   * those changes `after` the write, and must have lacked them `before`.
    *
-   * Testing only `after` is not enough, because `ancestor` is a guess. A wrong guess may already contain words that the
-   * rival has added. Those would not be checked, so an item that lacks them could pass. If the write itself has added
+   * Testing only `after` is not enough, because `ancestor` is only guessed, as the most similar old item. Suppose that
+   * the rival has added the word "urgent", and that a wrongly guessed ancestor already has that word. It then does not
+   * count as a change, so an item without it would pass, and the word would be lost. If the write itself has added
    * changes of the rival, that shows that its writer has looked at the rival.
    */
   #bringsOver(ancestor: Json | undefined, rival: Json, [before, after]: readonly [Json, Json]): boolean {
@@ -253,9 +258,12 @@ class DisputedEdit {
 
   /**
    * Guesses what an `item` of a rival, a conflicting value that the writer did not see, contained before the conflict.
-   * The guess is the most similar item of the list or text from before the conflict. Old items that the conflicting
-   * values all still have are ruled out, because `item` cannot have replaced them. If the old list or text is not
-   * known, the guess is the most similar of the disputed items that the writer was `shown`.
+   * The caller compares the guess with `item` to find what the rival has changed, and then checks whether the write
+   * includes those changes.
+   *
+   * The guess is the most similar item of the list or text from before the conflict. An old item is ruled out if it is
+   * still present, unchanged, in all conflicting values, because `item` then cannot be an edit of it. If the old list
+   * or text is not known, the guess is the most similar of the disputed items that the writer was `shown`.
    */
   #ancestorOf(item: Item, shown: readonly Item[]): Content | undefined {
     const { ancestor } = this.write;

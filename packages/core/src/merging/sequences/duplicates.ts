@@ -76,10 +76,13 @@ function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => 
  * copy with the lower identity wins.
  */
 function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versions: Versions): Slot {
-  // `isBound` tests whether users have already seen one copy of the duplicated item in a list together with an item
-  // that lies `between` the two copies. Dropping that copy would reverse the order in which they saw those items. The
-  // merge has already given each moved element its new position in all versions, so a version counts only if it has
-  // seen the write that put the item in between there.
+  // A write and its retry have each inserted a copy of the same item, and only one copy may stay. `isBound` tests
+  // whether some version has the copy in `slot` together with an item that lies `between` the two copies. Its users
+  // have then seen those two in a certain order, which keeping only the other copy would reverse.
+  //
+  // The item in between may have got there by a move. The merge has already applied each move to all versions,
+  // including those whose users still saw the item elsewhere. So a version counts only if its clock covers the write
+  // that put that item at its present position (`born`).
   const isBound = (slot: Slot): boolean =>
     between.some(({ items }) =>
       versions.some(({ clock }, at) => slot.items[at] && items[at] && coversAll(clock, items[at].born)),

@@ -50,12 +50,14 @@ export function provenanceOfForgotten(
   if (base === undefined || isTupleChange(base.items, saved)) return undefined;
   const edited = afterEdit(base, saved, "list");
   if (witnesses.every(({ gone }) => gone.length === 0)) return provenanceOf(edited);
-  // The versions that the client read are gone, so `base`, the list that it read, was reconstructed from a version
-  // written since. If the list that the client writes back has an element that `base` lacks, there are two
-  // explanations: the client has added it, or it was there and another writer has removed it since the read. A
-  // provenance does not say when an element was removed, so nothing tells which. The element is therefore recorded as
-  // one that always existed, and that this write has changed. A merge then reports a conflict between that change and
-  // its removal.
+  // The versions that the client read are gone, so `base`, the list that it read, was reconstructed from a later
+  // version. If the list that the client writes back has an element that `base` lacks, there are two explanations: the
+  // client has added it, or it was there and another writer has removed it since the read. A provenance does not say
+  // when an element was removed, so nothing tells which.
+  //
+  // The element is therefore recorded so that it becomes a conflict. It gets no inserting write (an empty `firstBorn`),
+  // so every version counts as having seen it. The later version lacks it, and so seems to have removed it. It is also
+  // marked as changed by this write, and that change conflicts with the apparent removal.
   const items = edited.items.map((item, at) => {
     const before = base.items[edited.places[at] as number]?.key;
     if (before === item.key || before === UNKNOWN) return item;

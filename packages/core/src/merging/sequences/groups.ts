@@ -1,7 +1,10 @@
 /**
  * Divides the sides of a merge into groups whose lists or texts can be merged item by item, and merges each group. That
- * requires all sides of a group to give the same item the same identity, which is so if their provenances began with
- * the same list or text.
+ * requires all sides of a group to give the same item the same identity.
+ *
+ * A list or a text may already have items when a write first gives it a provenance. Those items are identified only by
+ * their index at that moment. So two sides agree on the identities if their lists or texts had the same value when they
+ * got their provenances.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { carriedBy, carriesAny } from "../record/carried.js";
@@ -55,11 +58,14 @@ export function sequenceGroups<S extends Sided>(
 /**
  * Joins groups of sides whose lists could not otherwise be merged with each other element by element.
  *
- * The elements that a list already had when it first got a provenance are identified by their index at that moment.
- * Within each of `groups`, the sides started from the same list, so these indexes agree. Between groups they do not.
- * But some provenances also say which write inserted each of those first elements, and their elements can be matched by
- * those writes (aligning.ts). Such groups are joined into one. A side whose list still has unique ids, and so has no
- * provenance, can join too. The other groups are returned unchanged.
+ * A list with ids gets a provenance when a write first repeats an id. The elements that it already has are then
+ * identified by their index at that moment. Within each of `groups`, the sides got their provenances from the same
+ * list, so these indexes agree. Between groups they do not.
+ *
+ * But a provenance may also say which write inserted each of those older elements. Elements can then be matched across
+ * groups by their id and that write (aligning.ts), so such groups are joined into one. A side whose list still has
+ * unique ids can join too. It has no provenance, but the change record's entries for its elements name the inserting
+ * writes. The other groups are returned unchanged.
  */
 function withDatedInOne<S extends Sided>(
   groups: readonly SequenceGroup<S>[],

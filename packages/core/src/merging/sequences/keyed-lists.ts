@@ -59,8 +59,9 @@ function insertionIn(entry: PathEntry): Marks {
  * Prepares a value's change record for a merge that splits the value into parts. `shape` says how: as an object, as a
  * set, or as a list with a certain id field.
  *
- * A merge by ids needs one entry for each element. A list that had duplicate ids at some time has a provenance instead,
- * even if its ids are unique now. Such a provenance is converted into entries.
+ * A merge by ids needs one entry for each element, stored under the element's id. That is impossible while two elements
+ * have the same id, so the write that repeats an id replaces those entries by a provenance. The list may still have
+ * that provenance after its ids have become unique again. This converts it back into entries.
  */
 export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cursor {
   const { value, node, above, entry } = list;
@@ -78,9 +79,10 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   }
   const reordered = reorderingOf(sequence);
   if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));
-  // `children` now has one entry for each present element, made from the list's provenance, but none for elements that
-  // were removed. Any write that has changed the list may have removed some. So the list's own entry names all those
-  // writes (`list.marks`) as its `removals`.
+  // The list's ids are unique again, so its provenance has been converted into `children`, with one entry for each
+  // present element. There are no entries for removed elements. For those, a merge relies on the field `removals` of
+  // the list's own entry, an upper bound of the writes that removed any. Each write that has changed the list may have
+  // done so, so the bound is all of them (`list.marks`).
   const own = { ...boundOf(sequence.since, list.marks, entry.stamp), isShallow: true };
   return new Cursor(value, { entry: own, shape, children }, above);
 }

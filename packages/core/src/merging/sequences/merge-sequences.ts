@@ -87,8 +87,10 @@ function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
  * Updates a disputed line or element in the versions that still have an older content for it, which another version has
  * since replaced. They get the newest content instead.
  *
- * In a text, neighboring disputed lines form one conflict. So a version that is outdated on this line may still supply
- * a conflicting value, because it has changed the next line. That value must not bring the old content back.
+ * This is needed because neighboring disputed lines of a text form one conflict, and each conflicting value takes all
+ * those lines from one version. Suppose that Ada and Bob have changed line 1 differently, and Bob and Cy line 2. Cy's
+ * version supplies a conflicting value because of line 2. Without this update, that value would also bring back the old
+ * line 1, which Cy has merely left alone.
  */
 function catchUp(slot: Slot): void {
   const newest = slot.items[Math.max(...slot.standing)];
@@ -212,10 +214,12 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
   let holders = [...versions.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
   for (const at of holders) {
     const others = holders.filter((other) => other !== at);
-    // A version needs no conflicting value of its own if another version has all of its changes of these items, and
-    // more. It is dropped from `holders` only if each conflicting content is then still in one of the remaining
-    // versions (`areEnough`). That check is needed because an earlier round of this loop may have dropped another
-    // version, relying on this one to have its contents.
+    // `holders` lists the versions that each supply one conflicting value for the disputed items in `slots`. The
+    // version `at` is removed from that list if another version has made all the same changes to those items, and more.
+    //
+    // But every content that a version has given to a disputed item must stay in at least one listed version
+    // (`areEnough`). An earlier round of this loop may have removed a version because `at` has its contents, and those
+    // would otherwise be lost.
     const areEnough = slots.every(({ items, standing }) =>
       standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
     );

@@ -10,13 +10,14 @@
  *
  * The change record has an entry for the order of such a list, and the moves are stored there. They reuse the type
  * `Provenance`, in which a `Run` normally describes consecutive items that one write has inserted. Here each run
- * describes one moved element. It names the element by id, so insertions and removals need not touch it. The fields
- * have these meanings here:
- * - `since` covers all moves that have no run, such as those that an earlier release has recorded.
+ * describes one moved element. It names the element by id, so insertions and removals need not touch it.
+ *
+ * Some writes have reordered the list without recording which elements they moved, such as those of an earlier release.
+ * `Provenance.since` is an upper bound of those writes. The fields of a run have these meanings:
  * - `name` is a hash of the element's id.
- * - `born` is the last write that the diff of the ids says has moved the element.
- * - `changed` is the same, except that it ignores swaps of two neighbors. From `a b` to `b a`, the writer may have
- *   moved either element, so the diff only guesses (see {@link isExchange}).
+ * - `born` is the last write that moved the element, according to a diff of the ids before and after that write.
+ * - `changed` is the last write that certainly moved it. This leaves out swaps of two neighbors: from `a b` to `b a`,
+ *   the writer may have moved either element, so the diff only guesses (see {@link isExchange}).
  * - `disputed` is set if the order is in conflict, for the elements that the conflicting orders have in different
  *   places.
  */
@@ -45,9 +46,9 @@ export function movesAt(order: Cursor): Provenance {
   // The conflict must then come from moves that `stored` does not list.
   if (stored !== undefined && (carriedBy(entry) === undefined || hasDisputedMove(stored))) return stored;
   const birth = node === undefined ? birthOf(entry) : undefined;
-  // No usable list of moves is stored, so return only an upper bound for the writes that may have moved elements. If
-  // the list is unchanged since the write that created it, nothing in it has been moved. Otherwise the bound is
-  // `marks`, the last writes that may have changed the list's order.
+  // The change record does not say which elements were moved, so return only an upper bound of the writes that may have
+  // moved any. If no write has changed the order of the elements since the write that created the list (`birth`), none
+  // has been moved. Otherwise the bound is `marks`, the last writes that may have changed that order.
   const isUnmoved = birth !== undefined && sameMarks(birth, marks);
   return movesFrom(isUnmoved ? (derivedSince(entry) ?? NO_MARKS) : marks, []);
 }

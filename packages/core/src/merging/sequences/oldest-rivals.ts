@@ -31,9 +31,10 @@ export function withOldestJoined(
   if (rivals.length <= RIVALS_MAX) return rivals;
   const oldest = rivals.slice(0, 1 - RIVALS_MAX);
   const others = rivals.slice(1 - RIVALS_MAX);
-  // The oldest rivals are combined into one value below, which takes items from several of them. An item that could not
-  // be matched with one of the shown value has been given a new identity: this write's dot, and an index that starts at
-  // 0 in each rival (rivals.ts). Such items are numbered again, or two of them could have the same identity.
+  // The conflict has too many rivals, so the oldest are combined into one value, which takes items from several of
+  // them. Those items need distinct identities. When the rivals were lined up with the value that the writer was shown
+  // (rivals.ts), each item without a counterpart in that value got a new identity: this write's dot, and an index
+  // counted from 0 in each rival. Items from two rivals may thus have the same index, so they are numbered again.
   let index = 0;
   const renumbered = (item: Item): Item => (sameMarks(item.born, OWN) ? { ...item, index: index++ } : item);
   const joinedAt = (place: number): readonly Item[] => {
@@ -44,8 +45,9 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  // The value that combines the oldest rivals was not written by any user, so readers should not be shown it. They are
-  // shown the newest conflicting value, so the combined one takes the timestamp of the oldest rival.
+  // To limit the number of conflicting values, the oldest rivals have been combined into one value. No user has written
+  // that value, so it should not be the one that readers are shown, which is the newest. It therefore takes the place,
+  // and the timestamp, of the oldest rival.
   return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 

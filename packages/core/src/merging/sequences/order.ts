@@ -45,10 +45,12 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
   const orders = byId.map((items) => [...items.keys()]);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  // Begin with the items that all versions have, or that are in conflict. Where the versions disagree about their
-  // order, `interleaved` follows the list that it gets first, so the versions are reversed to put the newest first. The
-  // newest version has the conflicting value that readers are shown, which should keep the order in which it was
-  // written.
+  // The merged order is built in two steps. This first one orders the items that all versions have, and the items that
+  // are in conflict. The remaining items, which some versions have inserted, are then placed around those.
+  //
+  // Where the versions disagree, `interleaved` follows the list that it gets first, so the versions are reversed to put
+  // the newest first. The newest version has the conflicting value that readers are shown, which should keep the order
+  // in which it was written.
   const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
   // Extends one version's order (`ids`): wherever the version has items of a dispute, the items that the other
   // conflicting values have in that dispute are put directly next to them. If the version has inserted an item after

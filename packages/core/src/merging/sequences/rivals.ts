@@ -79,11 +79,14 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
  */
 function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
   const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  // A rival that did not come out of the same merge as `shown` is diffed against `shown`, and takes over the identities
-  // of the items that match. But a concurrent edit of that rival still uses the rival's old identities. If the
-  // provenances of the rival and of `shown` seem to have started from the same list (`mayHaveOneStart`), a merge would
-  // treat the old and the new identities as comparable, and pair up the wrong items. In that case `shown` first gets
-  // fresh identities.
+  // Decide whether `shown` can keep the identities of its items. A rival needs no matching if one item-by-item merge
+  // has produced both it and `shown`, as its conflicting results. Any other rival is diffed against `shown`, and its
+  // matching items take over the identities from `shown`.
+  //
+  // But a concurrent edit of that rival still uses the rival's old identities, in which the same index may stand for
+  // another item. A later merge compares identities if two provenances seem to have started from the same list
+  // (`mayHaveOneStart`), and would then pair up the wrong items. If that could happen, `shown` gets a new provenance,
+  // which starts from its present value, and so is not mistaken for the rival's old one.
   const isKept =
     own !== undefined &&
     others.every(

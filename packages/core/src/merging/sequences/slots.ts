@@ -58,10 +58,13 @@ interface Held {
  * So both provenances must have begun with the same value.
  */
 export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
-  // A provenance identifies the items that the list had when it first got a provenance by their index, and all later
-  // items by the write that inserted them. If both lists were empty at that moment, there are only items of the second
-  // kind, so the identities are comparable in any case. The list's length at that moment is kept as the `index` of the
-  // sentinel item that follows the last element.
+  // The versions `a` and `b` can be merged item by item only if they give the same item the same identity. Items that a
+  // list already had when it got its provenance are identified by their index, which normally requires `a` and `b` to
+  // have started from the same list. All later items are identified by the write that inserted them.
+  //
+  // If the lists of `a` and `b` were both empty when they got their provenances, there are only items of the second
+  // kind, so no further check is needed. The list's length at that moment is kept as the `index` of the sentinel item
+  // that follows the last element.
   if ([a, b].every(({ revision, items }) => revision === 2 && items.at(-1)?.index === 0)) return true;
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
@@ -116,10 +119,13 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
     if (coversAll(clock, marks) && !coversAll(version.clock, marksOf(other.item, other.version))) return true;
     const news = sinceOf(other.item, other.version);
     if (since === marks || !coversAll(clock, since) || coversAll(version.clock, news)) return false;
-    // `item` is in conflict. The version `other` has seen the write that set its content, and has since changed the
-    // same item (`news`), which looks like a replacement. But a write that leaves a conflict open stores one version
-    // for each conflicting value. If some version still has the same disputed content and has seen `news`, the change
-    // was made to another conflicting value, and has not replaced `item`.
+    // `item` is one conflicting content of a line or an element. The version `other` has seen the write that set this
+    // content, and has another content there, from the later writes in `news`. That looks as if `other` had replaced
+    // `item`.
+    //
+    // But a write that leaves a conflict open stores one version for each conflicting value, and may have edited only
+    // one of them. So look for a version that has seen the writes in `news`, and still carries the content of `item`.
+    // If there is one, those writes have edited another conflicting value, and `item` stays.
     return !having.some(
       (each) => each.version.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.version.clock, news),
     );

@@ -39,10 +39,14 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   if (!areEquallyManyNumbers(old, next)) return 0;
   const length = old.length - 1;
   const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
-  // Decide whether `next` is `old` with numbers dropped at one end and added at the other. If not, the write counts as
-  // replacing a tuple, such as a point, whose concurrent edits must conflict. If earlier writes have inserted numbers
-  // into the list, it is evidently a series, such as recent readings, and a shift is accepted readily. Any other list
-  // needs more evidence: few equal numbers, and a shift that keeps more numbers than an index-by-index comparison does.
+  // Decide whether `next` is `old` with numbers dropped at one end and added at the other (a shift). If not, the write
+  // counts as replacing a tuple, such as a point, whose concurrent edits must conflict.
+  //
+  // If earlier writes have inserted numbers into the list, it is evidently a series, such as recent readings, and a
+  // shift is accepted readily. Any other list must meet two more conditions:
+  // - `old` must not repeat one number too often. Otherwise changes look like shifts by chance, as from `[5, 0, 0]` to
+  //   `[0, 0, 7]`.
+  // - The shift must keep more of the old numbers than have stayed at their own index.
   const isSeries = old.some(({ born }) => born?.length);
   if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
   const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
@@ -55,9 +59,11 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
 
 /**
  * Whether a write may have dropped one number at one end of a list and added one at the other, as in a list of the
- * latest readings. {@link shiftOf} rejects such a shift if most numbers are equal, and the list then counts as a tuple:
- * one value, such as a point, that each write replaces as a whole. This weaker test is for callers that must not assume
- * such a replacement while the write could just as well be an append.
+ * latest readings. Lists that are short enough to be a typical tuple, such as a point, never count.
+ *
+ * This accepts more than {@link shiftOf}, which rejects a list that mostly repeats one number. From `[0, 0, 0, 0, 0]`
+ * to `[0, 0, 0, 0, 7]`, the writer may have replaced the whole tuple, or may have dropped the first 0 and appended 7.
+ * Replacing a tuple resolves its conflict, so the caller uses this test to leave the conflict open in case of doubt.
  */
 export function mayBeShift(old: Old, next: readonly Content[]): boolean {
   return old.length - 1 > TUPLE_MAX && (follows(old, next, 1) || follows(next, old, 1));

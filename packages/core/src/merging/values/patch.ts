@@ -255,8 +255,10 @@ class Draft {
   readonly #owned = new Set<Json>();
   readonly #indexes = new Map<Json, ListIndex>();
   /**
-   * How often the patch has processed each set, and each ID that is a list or an object, in full. `READS_MAX` limits
-   * this.
+   * Counts the patch's expensive reads, so that `READS_MAX` can keep it from taking quadratic time. There are two
+   * kinds. Adding to a set or removing from it reads all its elements. And finding a list element by a field, as in
+   * `sku=pen`, reads that field's whole value, which may itself be a large list or object. The map's key is the set or
+   * the field's value.
    */
   readonly #reads = new Map<Json | undefined, number>();
 

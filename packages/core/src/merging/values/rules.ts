@@ -46,13 +46,15 @@ export function takesNewest(rule: PathRule | undefined): boolean {
 export type MergeRules = Readonly<Record<string, MergeRule>>;
 
 /**
- * What a version keeps of the values that it replaced (decision 62).
+ * The bucket setting `changes`: what a version's change record keeps of the values that its write has replaced. A merge
+ * uses them as the common ancestor (decision 62).
  *
- * - `digests`, the default: small numbers and short words as they are, and everything else in a form that can be read
- *   only together with a concurrent version that had read the same value.
- * - `values`: all of them as they are.
- * - `paths`: only which paths changed.
- * - `off`: versions have no record.
+ * - `digests`, the default: small numbers and short words are kept as they are. Other values might be secrets, and are
+ *   kept as sealed values: a digest and a secret share. One version alone does not reveal such a value, but two
+ *   concurrent versions that have both replaced it do.
+ * - `values`: all replaced values are kept as they are.
+ * - `paths`: the record only says which paths changed.
+ * - `off`: versions have no change record.
  */
 export const changesSettings = ["digests", "values", "paths", "off"] as const;
 export type ChangesSetting = (typeof changesSettings)[number];

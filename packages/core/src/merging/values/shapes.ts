@@ -54,8 +54,13 @@ export function possibleShapes(values: readonly (Json | undefined)[], rule: Path
 }
 
 /**
- * Splits a value into its members or elements, by key. Returns undefined if the value does not have this shape, for
- * example because the IDs in a list are missing or not unique.
+ * Splits a value into a map of its members or elements. The map's keys depend on `shape`:
+ * - `{}`, an object: each member's name.
+ * - `[]`, a set: each element itself, as canonical JSON.
+ * - A shape such as `=sku`, a list with ids: each element's field `sku`, as canonical JSON.
+ *
+ * Returns undefined if the value does not have that shape, for example because the IDs in a list are missing or not
+ * unique.
  */
 export function partsIn(value: Json | undefined, shape: Shape): Parts | undefined {
   const parts = new Map<string, Json>();
@@ -94,10 +99,16 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
 }
 
 /**
- * Merges ordered lists of keys into one. Keys keep the order of the first list that has them. A new key goes after its
- * nearest predecessor that was not moved, and after any keys that earlier lists have there. For example:
+ * Merges ordered lists of keys into one, adding one list after another. Keys that the result already has keep their
+ * order. A new key goes after the key that precedes it in its own list, and after any keys that only earlier lists have
+ * there:
  *
  *     a b c   and   a x c y   give   a b x c y
+ *
+ * If a list has some known keys in another order than the result so far, those count as moved ({@link unmoved}), and
+ * new keys do not follow them. Here `c` has moved, so `x` stays at the start:
+ *
+ *     a b c   and   c x a b   give   x a b c
  */
 export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
   return lists.reduce(

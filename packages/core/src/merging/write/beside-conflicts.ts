@@ -89,10 +89,12 @@ export function besideConflicts(
   const waiting = new Map<CarriedConflict, CarriedConflict>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
-    // In a conflict about a list's order, the writer was shown the merged list, `drafted`. That also has the elements
-    // which only other versions have, so it differs from the newest conflicting order even if nothing was moved. The
-    // difference must not count as a reordering by this writer, which could resolve the conflict. So if the writer has
-    // kept the order of `drafted`, proceed as if it had written the newest conflicting order unchanged.
+    // In a conflict about a list's order, each conflicting value is one version's list of IDs, and `newest` is the
+    // latest of these. A write that reorders the list, compared with `newest`, may resolve the conflict.
+    //
+    // But the writer was shown the merged list, `drafted`, which also has the elements that only other versions have.
+    // So its IDs can differ from `newest` although the writer has moved nothing. If the writer has kept the order of
+    // `drafted`, proceed as if it had written `newest` unchanged.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
@@ -111,9 +113,11 @@ export function besideConflicts(
   const losers = choicesFor(waiting).map((pick) => {
     const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
     // Besides the version with the written value (`own`), the write stores this one, which holds conflicting values
-    // that the writer was not shown. If the bucket keeps change records, this version leaves out the write's changes,
-    // and a merge takes them from `own`. Otherwise it must include those changes, because every difference between the
-    // versions would be a conflict.
+    // that the writer was not shown.
+    //
+    // If the bucket keeps change records, this version leaves out the write's edits. The record of `own` shows that
+    // those edits are newer, so a merge takes them from there. Without records, a merge cannot tell which of two
+    // differing values is the newer one, and reports a conflict. So this version must then include the edits.
     const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
     const version = { value: encode(value), contentType: written.contentType };
     const [writer, ...more] = new Set(
@@ -154,10 +158,12 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
   const lists = new Set(orders.map(({ path }) => path));
   const mayLeaveList = ({ path, candidates }: CarriedConflict): boolean =>
     lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
-  // Normally one version carries a value of every conflict at once. But a list may have one conflict about the order of
-  // its elements, and another about whether an element was removed. The version that carries the removal lacks the
-  // element, and so cannot say where an order puts it. In that case the orders are carried by versions of their own,
-  // which have all elements.
+  // To keep its conflicts open, a write stores additional versions. Normally they serve all conflicts at once: the
+  // first has the first conflicting value of each conflict, the second has the second, and so on.
+  //
+  // But a list may have one conflict about the order of its elements, and another about whether an element was removed.
+  // A version that stores the removal lacks the element, and so cannot also store an order that includes it. In that
+  // case the conflicts about order (`orders`) get additional versions of their own, which have all elements.
   const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];
   return groups.flatMap((group) => {
     const members = new Set(group);
@@ -166,10 +172,12 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
       const question = waiting.get(asked);
       if (question === undefined) return undefined;
       const { candidates } = question;
-      // The write stores one version with the written value, and further versions that each carry other conflicting
-      // values. This function picks the value for one of those. They must not contain the write's changes, which a
-      // merge takes from the written value. So if the write has edited the conflicting value that it was shown, they
-      // can only get that value as it was before the edit.
+      // The write stores one version with the written value, and additional versions for the other conflicting values.
+      // This function picks what one additional version holds at the conflict `asked`.
+      //
+      // An additional version must not contain the write's edits, because a merge takes those from the written value.
+      // So if the write has edited the conflicting value that its writer was shown, `before` has that value in its
+      // unedited form.
       const before = candidates.at(-1)?.edited
         ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
         : candidates;

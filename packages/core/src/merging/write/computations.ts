@@ -14,7 +14,8 @@ export const patchComputations: readonly Computation<unknown, unknown>[] = [
 ];
 
 /**
- * The computations that only record a write's history. They are never rejected for lack of memory: the write would go
- * on without their result, and would keep less information about its changes.
+ * The computations that only produce information about a write: its change record, and the conflicting values that it
+ * has discarded, for the key's history. A worker never rejects these for lack of memory. A rejection would not stop the
+ * write, which would then be stored without that information.
  */
 export const recordComputations: readonly Computation<unknown, unknown>[] = [RECORD_CHANGES, FIND_DISCARDS];

@@ -25,25 +25,29 @@ import { stepTo, takeApart } from "../values/shapes.js";
 export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "hasNoContext" | "changes">;
 
 /**
- * A list that a write creates gets a provenance, so that it can be merged with a list that another writer has
- * concurrently created at the same path. At most this many lists in one write do, because each later write has to copy
- * those provenances. For any further list, a concurrent creation is a conflict.
+ * The most lists that get a provenance when one write creates them. With a provenance, a new list can be merged with a
+ * list that another writer has concurrently created at the same path. The number is limited because each later write
+ * has to copy those provenances. For any further list, a concurrent creation is a conflict.
  */
 const LISTS_MAX = 32;
 /**
  * A write that creates a list without ids gives it a provenance, so that it can be merged with a concurrent creation.
- * Such lists may also be nested in the elements of a new list with ids. They then get a provenance only if that outer
- * list has at most this many elements.
+ * Such lists may also be nested in the elements of a new list with ids. They get a provenance only if that outer list
+ * has at most this many elements, so that a long list does not add one to the change record for each element. For a
+ * nested list without a provenance, a concurrent creation with other elements is a conflict.
  */
 const ELEMENTS_MAX = 8;
 
 /**
- * Adds tallies for the counters in a newly created `value` to `node`, the value's node in the change record.
+ * Adds tallies for the counters in a newly created `value` to `node`, the value's node in the change record. `value`
+ * may be a counter itself, or an object that contains counters.
  *
- * A put without a read sets its counters, and does not add to them, because its writer did not know their old numbers.
- * The whole value then gets one tally, which has no running totals and only that put's dot (`assigned`). For any other
- * write, each counter is recorded as an increment from 0, with a receipt, so that it counts only once if the write is
- * retried.
+ * Normally each counter gets its own tally, which records an increment from 0. The increment has a receipt, so that it
+ * counts only once if the write is retried.
+ *
+ * A put without a read is different. Its writer did not know the old numbers, so it overwrites the counters and does
+ * not add to them. One tally on `node` then says so for all counters in `value`. That tally has no running totals, only
+ * the put's dot (`assigned`).
  */
 export function withCounters(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;

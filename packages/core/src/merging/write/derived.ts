@@ -51,8 +51,9 @@ const VERSIONS_MAX = 32;
 
 /** Describes the stored data from which a schema has derived a value, such as a default or a migrated field. */
 interface Origin {
-  /** The writes from whose data the value was derived. `stamp` is the time of the path's last change. */
+  /** The writes from whose data the value was derived. */
   readonly since: Marks;
+  /** The time of the last change of the stored value, at the path where the schema has put the derived one. */
   readonly stamp: number;
   /**
    * What the client's schema has done at this path:
@@ -165,10 +166,13 @@ class Derivation {
   }
 
   /**
-   * Handles a path whose value the client's schema has added, removed or converted as a whole. `at` has the stored
-   * value and its node in the change record. Returns the same for `shown`, the value that the writer saw there, as if
-   * that had been stored. The written value is later compared with this result to find the writer's own changes. For a
-   * removed path, `at` is returned unchanged, so the write is recorded as removing it.
+   * Handles a path whose value the client's schema has added, removed or converted as a whole. `at` is a `Cursor`: the
+   * path's stored value, together with its node in the change record. `shown` is the value that the writer saw there
+   * instead.
+   *
+   * Returns a `Cursor` that pretends that `shown` was stored, with a new node that describes it as derived. The written
+   * value is later compared with this result to find the writer's own changes. If the schema has removed the path, `at`
+   * is returned unchanged, so the write is recorded as removing it.
    */
   #replaced(trail: Trail, at: Cursor, shown: Json | undefined, hasNewIds: boolean): Cursor {
     const { value: stored, stamp } = at;
@@ -223,10 +227,12 @@ class Derivation {
     const isSequence = apart === undefined && sequenceKind(value, rule) !== undefined;
     const entry = {
       ...boundOf(since, since, stamp),
-      // A tally without totals says that nothing was added to a value since the writes in `base`, from whose data the
-      // schema has computed it. A counter needs that so that the writer's increment can be recorded on top. A value
-      // that the schema has added (`new`) gets one even if it is no counter, because the change record also uses such a
-      // tally as its sign for a derived value (record/derivations.ts).
+      // The entry gets a tally without totals in two cases. Its `base` names the writes from whose data the schema has
+      // computed the value.
+      // - The value is a counter. The tally makes the computed number its start value, so that only the writer's own
+      //   increment is recorded as an addition.
+      // - The schema has added the value (`new`), which need not be a counter. The change record has no flag for a
+      //   derived value, and uses such a tally as its sign instead (record/derivations.ts).
       tally: kind === "new" || (rule === "sum" && isCountable(value)) ? { base: since, totals: [] } : undefined,
       provenance: isSequence ? provenanceOf(firstSequence(contentsOf(value), since, false)) : undefined,
     };
@@ -256,9 +262,13 @@ class Derivation {
 }
 
 /**
- * Finds out whether the path `steps` is at or inside a field that this write migrates. That is a field which the
- * client's schema has removed or converted, and for which the written value `next` does not have the stored content
- * either. Returns the number of steps that lead to that field, or undefined if there is none.
+ * Finds out whether the path `steps` is at or inside a field that this write migrates. Returns the number of steps that
+ * lead to that field, or undefined if there is none. `start` has the value as it is stored, and as the client's schema
+ * has shown it.
+ *
+ * A field is migrated if both of these hold:
+ * - The schema has removed or converted the stored field.
+ * - The written value `next` differs from the stored one at that field, so the writer has not put the old content back.
  */
 export function migratedDepth(
   start: RecordOptions["start"],
@@ -275,12 +285,16 @@ export function migratedDepth(
 }
 
 /**
- * Returns a function that guesses which defaults the client's schema has added to the value that a writer was shown. It
- * is used if the request does not say, as when a form is submitted to another server than the one that rendered it.
+ * Returns a function that guesses which defaults the client's schema has added to the value that a writer was shown.
+ * Those defaults must not be recorded as the writer's own changes, or they would conflict with other writers' real
+ * ones. The guess is needed if the request does not name them, as when a form is submitted to another server than the
+ * one that rendered it.
  *
- * The write may add a field that a concurrent version has recorded as its schema's default, starting from the same
- * read. Clients of one application usually share a schema, so this writer is assumed to have been shown that default
- * too. `standing` has the key's present versions, and `seen` is the clock of the read.
+ * Suppose that this write adds a field, and that a concurrent writer has started from the same read. If that writer's
+ * schema filled in the field, its change record says which default it started from. Clients of one application usually
+ * share a schema, so this writer is assumed to have been shown the same default.
+ *
+ * `standing` has the key's present versions, and `seen` is the clock of this writer's read.
  */
 export function startAmong(
   standing: readonly MergeVersion[],
