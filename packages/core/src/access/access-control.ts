@@ -72,8 +72,9 @@ export interface TokenAdmin {
     requester?: Requester,
   ): void;
   /**
-   * Returns the key with which applications sign grants for this token. Undefined if this node has no members' key to
-   * derive it from.
+   * Returns the key with which applications sign grants for this token. It is derived from the secret key with which
+   * the cluster's members authenticate to each other, so the result is undefined if this node does not have that
+   * secret.
    */
   grantKeyOf(token: Pick<TokenRecord, "id" | "hash">): string | undefined;
   /** Revokes all tokens with this name, or the token with this id. Replies with the number of revoked tokens. */

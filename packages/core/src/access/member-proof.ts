@@ -57,8 +57,9 @@ export function isSameProof(proof: string, credential = ""): boolean {
 }
 
 /**
- * Derives a members' key from the cluster's secret, which all members have. This is for data directories that were
- * created before members had a key of their own.
+ * Derives the *member key*, the shared secret with which members authenticate to each other when they connect. Normally
+ * a data directory stores that key. One from an older release does not, so the key is then computed from the cluster's
+ * general `secret`, which all members have.
  */
 export function derivedKey(primitives: Primitives, secret: Uint8Array): Uint8Array {
   return primitives.keyedHash(secret, Uint8Array.of(OLD_PURPOSE));

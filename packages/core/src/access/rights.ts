@@ -68,9 +68,12 @@ export interface Caller {
    */
   readonly buckets: readonly string[] | undefined;
   /**
-   * Whether the caller has a permission. `bucket` is a name or {@link ALL_BUCKETS}, and undefined means at least one
-   * bucket. Without `keys`, the whole bucket is meant, and without `bucket`, a grant has no permission at all. So an
-   * API that forgets to pass them refuses a grant's request instead of allowing too much (I1021).
+   * Whether the caller has the permission `right` on `keys` in `bucket`, which is a name or {@link ALL_BUCKETS}.
+   * Without `keys`, the whole bucket is meant.
+   *
+   * If `bucket` is left out, the result depends on the kind of credential. For a token, it is enough to have the
+   * permission on any bucket. For a grant, the result is always false. So an API that forgets to pass the bucket or the
+   * keys refuses a grant's request instead of allowing too much (I1021).
    */
   may(right: Right, bucket?: string, keys?: Keys): boolean;
   /** Returns the bucket that holds the items of the DynamoDB table with this name, if that table exists. */

@@ -15,7 +15,7 @@ const AS_NEW_MEMBER = "move it aside, and start with an empty data directory";
 const reinstate = (data?: string): string => `\`kvorum reinstate --data ${data === undefined ? "DIR" : quoted(data)}\``;
 
 export const advice = {
-  // ── For a node that refuses to start, or stops ──
+  // ── Advice to the operator of a node that refuses to start, or stops ──
 
   /**
    * Advice for a node whose data directory is an old copy, such as a restored snapshot: another member knows of a later
@@ -73,7 +73,7 @@ export const advice = {
     "If the new cluster is intended, give it another address. The disk of the other cluster's member may hold writes " +
     "that exist nowhere else, so remove the member there only if that disk is lost",
 
-  // ── About members that are down ──
+  // ── Advice to operators about members that are down ──
 
   /** Advice about `count` members that are down. The risk report shows it after the advice to start them again. */
   whileDown: (count: number): string =>
@@ -98,7 +98,7 @@ export const advice = {
   removeMajority: (name: string): string =>
     `Start ${name} again: its disk may hold writes that exist nowhere else. Only if it is lost, accept that with --lose-writes (loseWrites=true).`,
 
-  // ── About linked sites ──
+  // ── Advice to operators about linked sites ──
 
   /**
    * Advice on how to make one of two linked sites discard its linked buckets, and copy them from the other site again.
@@ -108,7 +108,7 @@ export const advice = {
     `export the buckets of the ${site} site, which may hold writes that the other site lacks; then remove the link on ` +
     `both sides, delete its buckets at the ${site} site, and let that site call a new link`,
 
-  // ── The command `reinstate` ──
+  // ── Advice to operators about the command `reinstate` ──
 
   reinstateHelp:
     "To recover a cluster from snapshots of all its disks, run this on every node's\n" +

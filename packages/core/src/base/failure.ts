@@ -113,7 +113,10 @@ export interface Fault {
   readonly count: number;
   /** Milliseconds since the latest fault of this kind. */
   readonly agoMs: number;
-  /** The id by which the latest fault of this kind can be found in the node's log. */
+  /**
+   * The id under which the node's log has the latest occurrence of this kind of problem, such as a full disk or a
+   * request that failed because of a bug.
+   */
   readonly id: string;
   /** Whether the cause of the fault persists, as with a disk that is still full. */
   readonly isLasting: boolean;

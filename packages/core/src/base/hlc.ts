@@ -62,13 +62,16 @@ export class HybridClock {
   }
 
   /**
-   * Returns the next timestamp. It exceeds the lower bound `floor`, and every timestamp that this clock has returned or
-   * observed, except those more than `skewMaxMs` ahead of the wall clock.
+   * Returns the next timestamp. It is at least the wall time, and greater than `floor`. It is also greater than every
+   * timestamp that this clock has returned or observed, with one exception.
    *
-   * A timestamp that far ahead comes from a clock that was wrong. This clock forgets it, so that it is right again as
-   * soon as the wall clock is. But a write that must follow such a timestamp passes it as `floor`, and gets one just
-   * above it. So a wrong timestamp can't prevent later writes. Only {@link STAMP_MAX} itself, which no clock gives,
-   * cannot be exceeded.
+   * The exception is a timestamp more than `skewMaxMs` ahead of the wall clock, which must come from a clock that was
+   * wrong. This clock does not remember such a timestamp, so that one wrong clock does not push all later timestamps
+   * into the future.
+   *
+   * A stored value may still have such a timestamp. A write that must be newer than that value passes the value's
+   * timestamp as `floor`, and gets one just above it. Only {@link STAMP_MAX} itself, which no clock gives, cannot be
+   * exceeded.
    */
   next(wallMs: number, floor: Stamp = NO_STAMP): Stamp {
     const last = this.#isBeyond(wallMs, this.#last) ? NO_STAMP : this.#last;

@@ -20,8 +20,9 @@ export function withoutPause<T>(steps: Steps<T>): T {
  */
 export interface Extent {
   readonly levels: number;
-  /** The most members of one object. `elements` is the most elements of one array. */
+  /** The most members that one JSON object in a request's body may have. */
   readonly members: number;
+  /** The most elements that one JSON array in a request's body may have. */
   readonly elements: number;
   /** The most object members and array elements in the whole body together. */
   readonly parts: number;
@@ -128,9 +129,11 @@ interface Open {
   readonly isList: boolean;
   /**
    * The offset in the JSON body of this array's or object's first element or member that has not been parsed into
-   * `value` yet. `last` is the offset of the latest element or member that the parser has reached.
+   * `value` yet. The scan of the body only looks for commas and brackets, and runs ahead. Once it has passed enough
+   * text, everything from this offset on is handed to `JSON.parse` as one piece.
    */
   from: number;
+  /** The offset in the JSON body of the element or member of this array or object that is being scanned now. */
   last: number;
   value: object | undefined;
   /**

@@ -2,6 +2,8 @@
 
 const SPACE = /[ \t\r\n]*/y;
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+// Matches one piece of a JSON string: a run of ordinary characters, or one escape sequence. The pattern names the
+// control characters because JSON forbids them in a string unless they are escaped.
 // oxlint-disable-next-line no-control-regex
 const STRING_PIECE = /[^"\\\0-\x1f]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 /**

@@ -173,8 +173,9 @@ function kindAfter(id: Uint8Array, slash: number): number {
 }
 
 /**
- * The 64-bit hash of a key's id. For an item of an ordered bucket, the upper 16 bits come from bucket and key alone, so
- * all items of a key are in one partition.
+ * The 64-bit hash of a key's id, whose upper bits determine the partition. In an ordered bucket, an id consists of
+ * bucket, key and sort key, like DynamoDB's partition key and sort key. The upper 16 bits then come from bucket and key
+ * alone, so all records that differ only in their sort key are in one partition.
  */
 export function hashOfId(primitives: Pick<Primitives, "hash64">, id: Uint8Array): bigint {
   const hash = primitives.hash64(id);

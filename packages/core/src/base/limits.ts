@@ -15,10 +15,13 @@ export const sharedLimits = {
   /** The maximum length of a key, in UTF-8. */
   keyBytesMax: 1024,
   /**
-   * The maximum length of a key in an ordered bucket, and of a sort key. Both are large enough for DynamoDB's binary
-   * keys, which are stored as hex digits.
+   * The maximum length of a key in an ordered bucket. It is large enough for DynamoDB's binary keys, which are stored
+   * as hex digits.
    */
   orderedKeyBytesMax: 4096,
+  /**
+   * The maximum length of a sort key. It is large enough for DynamoDB's binary keys, which are stored as hex digits.
+   */
   sortKeyBytesMax: 2048,
   /** The maximum size of a value. Change it with `--value-bytes-max`. */
   valueBytesMax: 1024 * 1024,
@@ -32,11 +35,12 @@ export const sharedLimits = {
    * consistent (`available`) buckets.
    */
   contentTypeBytesMax: 255,
-  /**
-   * The maximum number of operations in a transaction, each on a different key, and the maximum total size of the
-   * values it writes. The same size limit applies separately to the values it reads.
-   */
+  /** The maximum number of operations in a transaction, each on a different key. */
   transactionKeysMax: 100,
+  /**
+   * The maximum total size of the values that a transaction writes. The same limit applies separately to the values
+   * that it reads.
+   */
   transactionBytesMax: 4 * 1024 * 1024,
   /** How long the client keeps retrying a transaction's function, unless the call sets a timeout. */
   clientTransactionTimeoutMs: 30_000,
@@ -122,8 +126,9 @@ export const sharedLimits = {
   lingerMs: 1_000,
   /** The longest time that a read or write waits in a busy node's admission queue before it is refused. */
   requestWaitMs: 300,
-  /** The default request timeout, and the longest timeout that a request can set. */
+  /** The default request timeout. */
   requestTimeoutMs: 5_000,
+  /** The longest timeout that a request can set. */
   requestTimeoutMaxMs: 120_000,
   /**
    * The longest time for which a backup pauses transaction commits, streams and table changes, which it does if some
@@ -174,15 +179,17 @@ export const sharedLimits = {
    * forgets its older half.
    */
   clientMemoryBytes: 40 * 1024 * 1024,
-  /**
-   * The most documents that a client's list editor (`collection.editAll()`) holds in memory, and their total stored
-   * size.
-   */
+  /** The most documents that a client's list editor (`collection.editAll()`) holds in memory. */
   listEditorItemsMax: 10_000,
+  /**
+   * The maximum total stored size of the documents that a client's list editor (`collection.editAll()`) holds in
+   * memory.
+   */
   listEditorBytesMax: 32 * 1024 * 1024,
 
-  /** The default and the maximum number of keys in one page of a listing. */
+  /** The default number of keys in one page of a listing. */
   listLimitDefault: 1_000,
+  /** The maximum number of keys in one page of a listing. */
   listLimitMax: 10_000,
   /** The most keys in one request for previews of values. */
   previewKeysMax: 100,
@@ -196,12 +203,11 @@ export const sharedLimits = {
   jsonDepthMax: 256,
   /** The maximum size of a bucket's merge rules, as JSON. */
   mergeRulesBytesMax: 3072,
-  /**
-   * The maximum number of secondary indexes per bucket, the maximum number of fields per index, and the maximum size
-   * of a bucket's index definitions as JSON.
-   */
+  /** The maximum number of secondary indexes per bucket. */
   indexesMax: 8,
+  /** The maximum number of fields per secondary index. */
   indexPathsMax: 4,
+  /** The maximum size of a bucket's index definitions as JSON. */
   indexesBytesMax: 600,
   /**
    * The maximum length of a string in an index query. Documents can contain longer strings, but the index sorts them
@@ -252,6 +258,10 @@ export const limits = /* @__PURE__ */ (() =>
      * transaction gets this much more time, up to `transactionPatienceMaxMs`.
      */
     transactionPatienceMs: 1_000,
+    /**
+     * The longest that an attempt of a transaction may block another write before that write may abort it, however many
+     * attempts came before.
+     */
     transactionPatienceMaxMs: 5_000,
     /**
      * When transactions contend for a key, an older one may abort a younger one, which prevents deadlocks. A waiting
@@ -270,16 +280,27 @@ export const limits = /* @__PURE__ */ (() =>
      */
     changesBytesBeyondValue: 288 * 1024,
     /**
-     * Limits on the history of overwritten values in last-write-wins buckets, and of discarded conflicting values. In
-     * order: the default retention time, the entries per key, the entries per key from any one minute, the total size
-     * per key (the newest entry can be larger), the total size per node, and the size that a node adds per second. All
-     * conflicting values that one write discards count as one entry, and each entry counts as at least 1 KiB.
+     * The default retention time of a key's history: its values that were overwritten under last-write-wins, or
+     * discarded from a conflict.
      */
     lwwHistoryMs: 24 * 3_600_000,
+    /**
+     * The maximum number of entries in one key's history of overwritten or discarded values. All conflicting values
+     * that one write discards count as one entry.
+     */
     overwrittenVersionsMax: 16,
+    /** The maximum number of entries from any one minute in a key's history of overwritten or discarded values. */
     overwrittenPerMinuteMax: 8,
+    /**
+     * The maximum total size of one key's history of overwritten or discarded values. The newest entry can be larger.
+     */
     overwrittenKeyBytesMax: 1024 * 1024,
+    /**
+     * The maximum total size of the history of overwritten or discarded values on one node. In all limits on the
+     * history's size, an entry counts as at least 1 KiB.
+     */
     overwrittenBytesMax: 128 * 1024 * 1024,
+    /** How much a node adds per second, at most, to its history of overwritten or discarded values. */
     overwrittenBytesPerSecond: 256 * 1024,
 
     /** Keys with more siblings are counted in a metric. */
@@ -312,10 +333,12 @@ export const limits = /* @__PURE__ */ (() =>
      */
     journalBytesMax: 384 * 1024 * 1024,
     /**
-     * The most deduplication records that a register keeps in its own state before older ones move to the journal. For
-     * as long as the state refers to records in the journal, its limit is only an eighth of this number. All records of
-     * its last round of consensus stay in any case. An operation that was rejected, for example by a failed condition,
-     * may leave a record too. Such records are counted separately, with the same limit.
+     * The most deduplication records that a register keeps in its own state. Older ones move to the journal. While the
+     * state has all of them, a retry needs no search of the journal. Once some have moved, that benefit is gone, so the
+     * state keeps only an eighth of this number, which makes each write smaller.
+     *
+     * The records of the last round of consensus always stay. Records of rejected operations, as after a failed
+     * condition, are counted separately, with the same limit.
      */
     receiptsMax: 256,
     /**
@@ -330,25 +353,28 @@ export const limits = /* @__PURE__ */ (() =>
      * further operation joins the round.
      */
     roundBytesMax: 4 * 1024 * 1024,
-    /** The maximum number of operations in an HTTP batch, and how many of them run concurrently. */
+    /** The maximum number of operations in an HTTP batch. */
     batchOperationsMax: 1_000,
+    /** How many operations of one HTTP batch run concurrently. */
     batchOperationsAtOnce: 128,
     /** The maximum size of an HTTP batch request as JSON, and of the values in its response. */
     batchBytesMax: 16 * 1024 * 1024,
-    /**
-     * How long a stream retains a change, and how long a write waits for its change to reach the stream before it is
-     * acknowledged.
-     */
+    /** How long a table's change stream retains a change. */
     streamRetentionMs: 24 * 3_600_000,
+    /** How long a write waits for its change to reach the table's stream before it is acknowledged. */
     streamWaitMs: 200,
     /**
-     * The most changes of one key that may wait to be published to its table's stream, and the most bytes that these
-     * changes may have (`outboxBytesMax`). Beyond either limit, further writes of the key wait.
+     * The most changes of one key that may wait to be published to its table's stream. Further writes of the key wait.
      */
     outboxChangesMax: 1_024,
+    /**
+     * The maximum total size of one key's changes that wait to be published to its table's stream. Further writes of
+     * the key wait.
+     */
     outboxBytesMax: 2 * 1024 * 1024,
-    /** The maximum number of changes in one page of a stream, and their total size. A single change can be larger. */
+    /** The maximum number of changes in one page of a stream. */
     streamPageChangesMax: 1_000,
+    /** The maximum total size of the changes in one page of a stream. A single change can be larger. */
     streamPageBytesMax: 1024 * 1024,
     /**
      * How many of the latest changes in a table's stream a node remembers. If one of them is published a second time,
@@ -384,12 +410,12 @@ export const limits = /* @__PURE__ */ (() =>
      * resolves the conflict, so the state and the resolved value together must fit into one message.
      */
     shownStateBytesMax: 3_584 * 1024,
-    /**
-     * A patch or merge is rejected as too large if its worker process needs more time than `workerTimeoutMs`. A request
-     * for the description of a merge (the merged value, its conflicts, and what each sibling has changed) is also
-     * rejected if that description exceeds `mergeViewBytesMax`.
-     */
+    /** A patch or merge is rejected as too large if its worker process needs more time than this. */
     workerTimeoutMs: 60_000,
+    /**
+     * The maximum size of the description of a merge: the merged value, its conflicts, and what each sibling has
+     * changed. A request for a larger one is rejected.
+     */
     mergeViewBytesMax: 32 * 1024 * 1024,
     /** How long a worker process may be idle before it is ended. */
     workerIdleMs: 60_000,
@@ -410,8 +436,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     wallMsMax: 7_258_118_400_000,
     /**
-     * If the clock has jumped ahead by more than this, or was wrong by that much, no expired data or tombstone is
-     * removed for this long. The new time may be the wrong one.
+     * After the wall clock has jumped ahead, the data that expired only because of the jump is kept for this long, in
+     * case the new time is wrong. A node that seems to have been switched off for longer than this treats that gap as
+     * such a jump, unless a running member confirms the time.
      */
     leapHeldMs: 24 * 3_600_000,
     /** Wall clocks that differ by less than this are considered equal. Gossip can't measure differences much more exactly. */
@@ -444,10 +471,9 @@ export const limits = /* @__PURE__ */ (() =>
      * rejected.
      */
     peerConnectionsMax: 4_096,
-    /**
-     * The shortest and the longest pause before reconnecting to a peer. The pause doubles after each failed attempt.
-     */
+    /** The shortest pause before reconnecting to a peer. The pause doubles after each failed attempt. */
     redialMinMs: 25,
+    /** The longest pause before reconnecting to a peer, however many attempts have failed. */
     redialMaxMs: 1_000,
     /** How long a request that can no longer succeed waits for pending replies, so that its error reports how many arrived. */
     failureGraceMs: 200,
@@ -459,10 +485,14 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a member may take to confirm a read repair. */
     repairAnswerMs: 5_000,
     /**
-     * The maximum number of hints that a node stores for hinted handoff, and their total size. Above either limit, the
-     * node stops acting as a fallback replica.
+     * The maximum number of hints that a node stores for hinted handoff. Above it, the node stops acting as a fallback
+     * replica.
      */
     hintsMax: 500_000,
+    /**
+     * The maximum total size of the hints that a node stores for hinted handoff. Above it, the node stops acting as a
+     * fallback replica.
+     */
     hintBytesMax: 16 * 1024 * 1024 * 1024,
     /**
      * After a write has responded to its client, how long it waits for owners that have not replied before it stores
@@ -497,13 +527,13 @@ export const limits = /* @__PURE__ */ (() =>
      * is the most records in one such message.
      */
     verifyRecordsMax: 512,
-    /**
-     * The rate limit that all background work shares: its lowest and its highest value, the step by which it rises, and
-     * the size of a burst that may be sent without a pause.
-     */
+    /** The lowest value of the adaptive rate limit that all background work of a node shares. */
     backgroundBytesPerSecondMin: 512 * 1024,
+    /** The highest value of the adaptive rate limit that all background work of a node shares. */
     backgroundBytesPerSecondMax: 64 * 1024 * 1024,
+    /** The step by which the adaptive rate limit of a node's background work rises. */
     backgroundBytesPerSecondStep: 2 * 1024 * 1024,
+    /** How many bytes a node's background work may send without a pause, in spite of its rate limit. */
     backgroundBurstBytes: 1024 * 1024,
     /** How often the rate limit of background work is adjusted. */
     backgroundWindowMs: 250,
@@ -532,17 +562,16 @@ export const limits = /* @__PURE__ */ (() =>
     exchangeKeysAtOnce: 1_024,
     /** The approximate size of one Merkle tree node in a message, for the rate limit of background work. */
     exchangeNodeBytes: 160,
-    /**
-     * The most key hashes in one request of anti-entropy, and the most keys that one reply lists when a node pages
-     * through another node's keys of a partition.
-     */
+    /** The most key hashes in one request of anti-entropy. */
     hashesAtOnce: 16 * 1024,
+    /** The most keys that one reply lists when a node pages through another node's keys of a partition. */
     indexEntriesMax: 4_096,
     /**
-     * The most bytes and keys in one message with which anti-entropy repairs differing keys. A single larger state is
-     * sent alone.
+     * The most bytes in one message with which anti-entropy repairs differing keys. A single larger state is sent
+     * alone.
      */
     repairBytesAtOnce: 256 * 1024,
+    /** The most keys in one message with which anti-entropy repairs differing keys. */
     repairKeysAtOnce: 128,
     /**
      * The most damaged records that may wait for repair. If there are more, their whole partitions are synced again.
@@ -552,10 +581,9 @@ export const limits = /* @__PURE__ */ (() =>
     recordRepairBytes: 4 * 1024,
     /** How long the other owners may take to send their copies of a damaged record. */
     recordRepairAskMs: 5_000,
-    /**
-     * The shortest and the longest pause between attempts to repair a damaged record. It doubles after each attempt.
-     */
+    /** The shortest pause between attempts to repair a damaged record. It doubles after each attempt. */
     recordRepairRetryMinMs: 1_000,
+    /** The longest pause between attempts to repair a damaged record. */
     recordRepairRetryMaxMs: 60_000,
     /**
      * After this many attempts to repair a damaged record, in which another owner's copy was damaged or incomplete too,
@@ -572,11 +600,12 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a client is told to wait after a write was refused for lack of memory. */
     writeRetryMs: 100,
 
-    /**
-     * The size at which the log starts a new segment: `segmentBytes` in a large store, and `segmentBytesMin` in a small
-     * one. On a small disk, segments are smaller still.
-     */
+    /** The size at which the log of a large store starts a new segment file. On a small disk, segments are smaller. */
     segmentBytes: 64 * 1024 * 1024,
+    /**
+     * The size at which the log of a store with little data starts a new segment file. On a small disk, segments are
+     * smaller still.
+     */
     segmentBytesMin: 16 * 1024 * 1024,
     /**
      * The ratio of the log's size to its live data above which compaction merges segments. It works faster the closer
@@ -586,26 +615,29 @@ export const limits = /* @__PURE__ */ (() =>
     /** The highest ratio of the log's size to its live data. Writes are delayed so that it is not exceeded. */
     storeSpaceMax: 2,
     /**
-     * The storage engine's log may always take the disk space of this many large segment files, even if that exceeds
-     * the usual ratio to its live data (`storeSpaceMax`). It needs room for one segment that is being written, one that
-     * compaction writes, and one that is about to be deleted.
+     * The storage engine's log may take the disk space of this many segment files of the full size (`segmentBytes`),
+     * even if that exceeds the usual ratio to its live data (`storeSpaceMax`). A small store needs this allowance,
+     * because compaction must start two segments below the limit: one for its copies, and one for the writes in the
+     * meantime. The allowance does not apply when the disk is nearly full.
      */
     storeSegmentsLeast: 4,
-    /**
-     * How fast compaction copies data while the disk has enough space, and how many bytes it copies without a pause.
-     */
+    /** How fast compaction copies data while the disk has enough space. */
     mergeBytesPerSecond: 16 * 1024 * 1024,
+    /** How many bytes compaction copies without a pause. */
     mergeSliceBytes: 128 * 1024,
     /** How many damaged segment files of its log the storage engine keeps for inspection. */
     quarantinedSegmentsMax: 4,
 
-    /**
-     * The scrub reads all records in the background to find damage. It reads this many records or bytes and then
-     * pauses, which makes about 2,500 records of 1 KiB a second. It passes over all records about once a day.
-     */
+    /** The *scrub* reads all records in the background to find damage. It pauses after this many records. */
     scrubRecordsAtOnce: 64,
+    /** The scrub (the background check of all records) pauses after it has read this many bytes. */
     scrubBytesAtOnce: 256 * 1024,
+    /**
+     * The length of each pause of the scrub (the background check of all records). It results in about 2,500 records of
+     * 1 KiB a second.
+     */
     scrubPauseMs: 25,
+    /** About how often the scrub (the background check for damage) passes over all records. */
     scrubIntervalMs: 24 * 60 * 60_000,
     /**
      * How long after startup the scrub (the background check of all records) waits, to leave the disk to the first
@@ -661,9 +693,11 @@ export const limits = /* @__PURE__ */ (() =>
      */
     messageLifeMs: 20_000,
 
-    /** The time between rounds of gossip, the size of a message, and how many members a round reaches. */
+    /** The time between rounds of gossip. */
     gossipIntervalMs: 1_000,
+    /** The maximum size of a gossip message. */
     gossipMessageBytesMax: 16 * 1024,
+    /** How many members a round of gossip reaches. */
     gossipFanout: 3,
     /**
      * From this many live members on, a gossip round contacts one peer fewer. Messages are longer in a large cluster,
@@ -675,11 +709,9 @@ export const limits = /* @__PURE__ */ (() =>
      * ones. That corrects entries which were relayed falsely.
      */
     gossipCheckRounds: 8,
-    /**
-     * The maximum size of a gossiped entry's key, which is printable ASCII, and of its value. Together they must fit in
-     * half a gossip message.
-     */
+    /** The maximum size of a gossiped entry's key, which is printable ASCII. */
     gossipKeyBytesMax: 255,
+    /** The maximum size of a gossiped entry's value. Together with its key, it must fit in half a gossip message. */
     gossipValueBytesMax: 4 * 1024,
     /**
      * The maximum number of buckets with their own settings. The settings are gossiped to every node and stored there.
@@ -734,14 +766,13 @@ export const limits = /* @__PURE__ */ (() =>
     placeKeptMs: 15_000,
     /** How many heartbeat intervals of each member the failure detector remembers. */
     heartbeatSamplesMax: 64,
-    /** Within about this time, a silent node is reported as suspect, and then as down. */
+    /** Within about this time, a silent node is reported as suspect. */
     suspectAfterMs: 5_000,
+    /** Within about this time, a silent node is reported as down. */
     downAfterMs: 15_000,
-    /**
-     * How many pages of listings, such as lists of keys, a node assembles at once for its clients, and how many more
-     * requests for pages may wait.
-     */
+    /** How many pages of listings, such as lists of keys, a node assembles at once for its clients. */
     pagesAtOnceMax: 4,
+    /** How many requests for pages of listings may wait at a node while it assembles other pages. */
     pagesWaitingMax: 64,
     /** A page of a range, scan or index query ends with the item that brings it to this size. */
     pageBytesMax: 4 * 1024 * 1024,
@@ -785,8 +816,9 @@ export const limits = /* @__PURE__ */ (() =>
      */
     loneUserWeightMax: 256,
 
-    /** The maximum number of watchers per node, and of watched buckets. */
+    /** The maximum number of watchers per node. */
     watchersMax: 20_000,
+    /** The maximum number of watched buckets. */
     watchedBucketsMax: 1_024,
     /**
      * How long nodes keep recording a bucket's changes after its last watcher disconnects. A watcher that is away for
@@ -815,16 +847,21 @@ export const limits = /* @__PURE__ */ (() =>
     httpBodyWaitMs: 20_000,
     /** The most pipelined requests that an HTTP connection may send while an earlier one has no response yet. */
     httpPipelinedMax: 1_024,
-    /** The time allowed for receiving a request's headers, and for receiving the whole request. */
+    /** The time allowed for receiving an HTTP request's headers. */
     httpHeadTimeoutMs: 20_000,
+    /** The time allowed for receiving a whole HTTP request. */
     httpReceiveTimeoutMs: 120_000,
     /** An idle HTTP connection is closed after this time. */
     httpIdleTimeoutMs: 65_000,
     /**
      * If an HTTP request gets its response before its whole body has arrived, the rest is read and discarded. The
-     * connection is closed if the rest exceeds this many bytes, or pauses for longer than `httpLingerIdleMs`.
+     * connection is closed if the rest exceeds this many bytes.
      */
     httpLingerBytesMax: 64 * 1024 * 1024,
+    /**
+     * While a node discards the rest of an HTTP request to which it has already responded, it closes the connection if
+     * nothing arrives for this long.
+     */
     httpLingerIdleMs: 2_000,
     /** How long a stopping node waits for requests in progress. */
     httpStopGraceMs: 10_000,
@@ -835,11 +872,12 @@ export const limits = /* @__PURE__ */ (() =>
     webClientPingMs: 10_000,
     /** How long a WebSocket client can go without sending anything, even a pong, or without reading. */
     webClientSilenceMs: 20_000,
-    /**
-     * A WebSocket client must complete its handshake within `webClientWaitMs`. While it is sending a request, it must
-     * also send another `webClientProgressBytes` within each such period.
-     */
+    /** A WebSocket client must complete its handshake within this time. */
     webClientWaitMs: 10_000,
+    /**
+     * While a WebSocket client is sending a request, it must send this many more bytes within each period of
+     * `webClientWaitMs`.
+     */
     webClientProgressBytes: 8 * 1024,
     /**
      * A client's WebSocket is closed after this time without a request. It is more than a minute because timers in a

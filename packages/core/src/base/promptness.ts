@@ -23,8 +23,9 @@ export interface PeerReport {
 
 export interface PeerLine {
   /**
-   * Sends a ping to the peer, and returns false if that is not possible yet. `done` gets the peer's report, or
-   * undefined if no response will come.
+   * Sends a ping to the peer, and returns false if that is not possible yet. `done` gets what the peer says about
+   * itself in its response: its disk's latency, and whether most members find it slow. `done` gets undefined if no
+   * response will come.
    */
   ping(done: (report: PeerReport | undefined) => void): boolean;
   /** Whether the peer is known to be down. Such a peer is not pinged, and is not judged as slow or prompt. */
@@ -56,8 +57,11 @@ export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
  */
 const PING_EVERY_MS = 200;
 /**
- * How long a ping's result stays valid: as a measure of the peer's `present` delay, and as part of its `usual` delay,
- * with which other peers are compared.
+ * For how long a peer's response to a ping is used, for each of two measures:
+ *
+ * - `present`: the round-trip time of the last ping, which shows whether this peer is late right now.
+ * - `usual`: the moving average of this peer's round-trip times, which is a baseline for judging whether other peers
+ *   are late.
  */
 const VALID_MS = { present: 2 * PING_EVERY_MS, usual: 1_500 };
 /**
@@ -114,11 +118,14 @@ export class Promptness {
    */
   isFoundSlow = false;
   /**
-   * `usedAtMs` is when this process last sent the peer a request whose response time it measured. `suspectedAtMs` is
-   * when this process last got a hint that the peer may be slow, such as a report from another member. Pinging goes on
-   * only for a while after these times.
+   * When this process last sent the peer a request whose response time it measured. The peer is pinged only for a while
+   * after this time or `suspectedAtMs`.
    */
   usedAtMs = -Infinity;
+  /**
+   * When this process last got a sign that the peer may be slow, such as a report from another member. The peer is
+   * pinged for a while afterwards.
+   */
   suspectedAtMs = -Infinity;
   /** A moving average of the peer's ping times. */
   usualMs = 0;

@@ -10,7 +10,10 @@ import { assert } from "./assert.js";
 /** Ends a wait early. It does not recall a message that was sent, or a write that has begun. */
 export type Cancel = () => void;
 
-/** What a task may ask of the scope that owns it (scope.ts). */
+/**
+ * What a task may ask of its *scope*: the object that owns a group of tasks and timers, and stops them all together
+ * (scope.ts). A task can start another task in that group, and can record why its work has failed.
+ */
 export interface Owner {
   start<T>(task: Task<T>, done?: (result: T) => void): Cancel;
   noteFailure(reason: string): void;

@@ -51,17 +51,26 @@ export function writeBallot(writer: Writer, ballot: Ballot): void {
   writer.uvarint(ballot.n);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a proposer's term.
+ * @throws MalformedError if the bytes are cut off, or a number does not fit into 32 bits
+ */
 export function readTerm(reader: Reader): Term {
   return { epoch: readBelow(reader, 2 ** 32), round: readBelow(reader, 2 ** 32) };
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a ballot.
+ * @throws MalformedError if the bytes are cut off, or one of the ballot's three numbers is too large
+ */
 export function readBallot(reader: Reader): Ballot {
   return { epoch: readBelow(reader, 2 ** 32), round: readBelow(reader, 2 ** 32), n: readBelow(reader, 2 ** 48) };
 }
 
-/** Validates an encoded ballot and moves past it, without allocating an object. @throws MalformedError */
+/**
+ * Validates an encoded ballot and moves past it, without allocating an object.
+ * @throws MalformedError if the bytes are cut off, or one of the ballot's three numbers is too large
+ */
 export function skipBallot(reader: Reader): void {
   readBelow(reader, 2 ** 32);
   readBelow(reader, 2 ** 32);

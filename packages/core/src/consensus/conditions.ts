@@ -52,7 +52,10 @@ export function writeCondition(writer: Writer, { match, noneMatch }: Condition):
   writeVersions(writer, noneMatch);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes the condition of a conditional write: the versions that the key must have, and those that it must not have.
+ * @throws MalformedError if the bytes are cut off, a version is invalid, or there are too many versions
+ */
 export function readCondition(reader: Reader): Condition {
   return { match: readVersions(reader), noneMatch: readVersions(reader) };
 }

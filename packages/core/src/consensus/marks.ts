@@ -10,9 +10,12 @@ import type { RegisterFunction } from "./operation.js";
 
 const MARK = Uint8Array.of(1);
 /**
- * The result of the two functions on registers in this file: `WRITE_MARKED`, which writes a value and flags the
- * register as having unfinished work, and `UNMARK`, which removes that flag. It has one byte, because an API takes an
- * empty result to mean that the operation's real result is no longer known.
+ * The result of `WRITE_MARKED` and `UNMARK`, the functions that set and remove a flag on an internal register. The flag
+ * says that the writer still has follow-up work to do, as after changing a DynamoDB table's definition. If the writer
+ * dies, a background search finds the flag, so that the work is completed.
+ *
+ * The result carries no information. It has one byte only because an API takes an empty result to mean that the
+ * operation's real result is no longer known.
  */
 const RESULT = Uint8Array.of(0);
 

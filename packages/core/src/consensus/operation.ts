@@ -91,7 +91,10 @@ export interface RegisterFunction<Argument> {
    */
   replaces?(argument: Argument): Ballot | undefined;
   write(writer: Writer, argument: Argument): void;
-  /** @throws MalformedError */
+  /**
+   * Decodes the function's argument, which `write` has encoded for sending the operation to the proposer.
+   * @throws MalformedError if the bytes are not a valid argument
+   */
   read(reader: Reader): Argument;
 }
 

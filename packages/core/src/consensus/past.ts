@@ -145,7 +145,11 @@ export function writeSpans(writer: Writer, spans: readonly Span[]): void {
   }
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes the ranges of ballots by which a register's state says which earlier operations it includes. A receipt from
+ * the journal counts only if its ballot is in such a range.
+ * @throws MalformedError if the bytes are cut off, or a ballot is invalid
+ */
 export function readSpans(reader: Reader): readonly Span[] {
   const spans: Span[] = [];
   for (let left = reader.count(); left > 0; left--)

@@ -17,8 +17,10 @@ export interface OperationName {
    */
   readonly check: number;
   /**
-   * Set for a request that is marked as the first attempt of a DynamoDB SDK's call: a random ID to use instead, if
-   * another call turns out to have used `id`. Only the node that received the request knows it.
+   * A random ID to use in place of `id`, for a request that an AWS SDK has marked as the first attempt of a DynamoDB
+   * call. `id` is derived from the request and the SDK's invocation ID, and applications' tests may use one invocation
+   * ID for all calls. If a receipt shows that another first attempt has already used `id`, this request is a separate
+   * call, and runs again under this ID. Only the node that received the request knows this ID.
    */
   readonly spareId?: bigint;
 }
@@ -111,7 +113,10 @@ export function journalFormsOf(
   return forms;
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a register's receipt from the form in which the journal stores it.
+ * @throws MalformedError if the bytes are cut off, or the receipt's ballot is invalid
+ */
 export function fromJournal(form: Uint8Array): Receipt {
   return readReceipt(form, 0, form.length - 1, form.at(-1) === 1);
 }
@@ -156,7 +161,10 @@ export function newestSeconds(receipts: Uint8Array): number {
   return newest;
 }
 
-/** Checks receipts that another member has sent, so that reading them later cannot fail. @throws MalformedError */
+/**
+ * Checks receipts that another member has sent, so that reading them later cannot fail.
+ * @throws MalformedError if a receipt is cut off, or has an invalid ballot
+ */
 export function checkReceipts(receipts: Uint8Array): void {
   if (receipts.length === 0) return;
   const reader = new Reader(noText, receipts);

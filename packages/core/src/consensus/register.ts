@@ -125,8 +125,8 @@ export function encodeRegister(writer: Writer, register: Register): void {
 }
 
 /**
- * Decodes a register. The value, the intent and the receipts in the result share their memory with `body`. @throws
- * MalformedError
+ * Decodes a register. The value, the intent and the receipts in the result share their memory with `body`.
+ * @throws MalformedError if `body` is not exactly one valid register
  */
 export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const reader = new Reader(text, body);
@@ -149,7 +149,10 @@ export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   return { ballot, content: { version, value, intent }, stamp, receipts, dropped, refusals, spans, outbox };
 }
 
-/** Like {@link decodeRegister}, for bytes from another member: it checks the receipts too. @throws MalformedError */
+/**
+ * Like {@link decodeRegister}, for bytes from another member: it checks the receipts too.
+ * @throws MalformedError if `body` is not a valid register, or one of its receipts is invalid
+ */
 export function receiveRegister(text: TextCodec, body: Uint8Array): Register {
   const register = decodeRegister(text, body);
   checkReceipts(register.receipts);
@@ -157,7 +160,10 @@ export function receiveRegister(text: TextCodec, body: Uint8Array): Register {
   return register;
 }
 
-/** The ballot of an encoded register, without decoding the rest. @throws MalformedError */
+/**
+ * The ballot of an encoded register, without decoding the rest.
+ * @throws MalformedError if `body` does not begin like a register
+ */
 export function ballotIn(body: Uint8Array): Ballot {
   const reader = new Reader(noText, body);
   readHeader(reader);
@@ -165,8 +171,8 @@ export function ballotIn(body: Uint8Array): Ballot {
 }
 
 /**
- * When the value of an encoded register expires, in milliseconds since the epoch. Undefined if it never does. @throws
- * MalformedError
+ * When the value of an encoded register expires, in milliseconds since the epoch. Undefined if it never does.
+ * @throws MalformedError if `body` does not begin like a register
  */
 export function expiryIn(body: Uint8Array): number | undefined {
   return readHeader(new Reader(noText, body));
@@ -174,7 +180,8 @@ export function expiryIn(body: Uint8Array): number | undefined {
 
 /**
  * The value in an encoded register, as a slice of `body`, or undefined if it has none. The other fields are skipped,
- * and not decoded. @throws MalformedError
+ * and not decoded.
+ * @throws MalformedError if `body` is cut off or invalid before the end of the value
  */
 export function valueIn(body: Uint8Array): Uint8Array | undefined {
   const reader = new Reader(noText, body);
@@ -196,33 +203,40 @@ export function hasLastingValue(body: Uint8Array): boolean {
 }
 
 /**
- * Whether an encoded register has a transaction's intent. It decodes only as far as the flags. @throws MalformedError
+ * Whether an encoded register has a transaction's intent. It decodes only as far as the flags.
+ * @throws MalformedError if `body` does not begin like a register
  */
 export function hasIntent(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_INTENT) !== 0;
 }
 
-/** Whether some of an encoded register's receipts have been moved to the replicas' journals. @throws MalformedError */
+/**
+ * Whether some of an encoded register's receipts have been moved to the replicas' journals.
+ * @throws MalformedError if `body` does not begin like a register
+ */
 export function hasSpans(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_SPANS) !== 0;
 }
 
 /**
  * Whether an encoded register has work pending: a transaction's intent to resolve, or changes to publish to a stream.
- * @throws MalformedError
+ * @throws MalformedError if `body` does not begin like a register
  */
 export function isUnfinished(body: Uint8Array): boolean {
   return (flagsIn(body) & (WITH_INTENT | WITH_OUTBOX)) !== 0;
 }
 
-/** Whether the encoded state is a register with neither a value nor a transaction's intent. @throws MalformedError */
+/**
+ * Whether the encoded state is a register with neither a value nor a transaction's intent.
+ * @throws MalformedError if the state is marked as a register without a value, but its first fields are invalid
+ */
 export function isTombstone(body: Uint8Array): boolean {
   return isRegisterBody(body) && body[1] === 0 && !hasIntent(body);
 }
 
 /**
- * The version of an encoded register, which is the ballot of its last write. The rest is not decoded. @throws
- * MalformedError
+ * The version of an encoded register, which is the ballot of its last write. The rest is not decoded.
+ * @throws MalformedError if `body` does not begin like a register
  */
 export function versionIn(body: Uint8Array): Ballot {
   const reader = new Reader(noText, body);
@@ -274,7 +288,11 @@ export function writeValue(writer: Writer, value: Value): void {
   writer.blob(value.bytes);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a register's value with its content type and its writer's name. The expiry is stored separately, so the
+ * caller passes it in.
+ * @throws MalformedError if the bytes are cut off, or the content type or the name is not UTF-8
+ */
 export function readValue(reader: Reader, expiresAtMs: number | undefined): Value {
   const contentType = decodeText(reader);
   const writer = decodeText(reader);

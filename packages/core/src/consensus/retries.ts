@@ -11,7 +11,10 @@ import type { Content } from "./register.js";
 /** An operation as it reaches the proposer. */
 export interface Attempt {
   readonly operation: Operation;
-  /** Whether another attempt may have been proposed, or may still be on its way. */
+  /**
+   * Whether the same operation on the register may have been sent before. That earlier attempt may have been proposed
+   * already, by this proposer or an earlier one, or may still be on its way.
+   */
   readonly isRetry: boolean;
   /** When the first attempt began, on this node's monotonic clock. */
   readonly beganAtMs: number;
@@ -24,7 +27,9 @@ export interface Now {
 }
 
 /**
- * An allowance for the time that a request may have spent in transit, which is missing from the age that it reports.
+ * A request tells the proposer how long ago its operation was first attempted, but that age omits the time that the
+ * request has spent in transit. The proposer allows this much for the transit when it decides whether an earlier
+ * attempt may have run, and its receipt may have been lost.
  */
 export const UNCOUNTED_MS = 1_000;
 
@@ -70,10 +75,13 @@ export function isBeyond(horizon: Horizon | undefined, attempt: Attempt, content
  */
 export function isLaterThan(horizon: Horizon, { operation, beganAtMs }: Attempt, content: Content, now: Now): boolean {
   const ageMs = now.monotonicMs - beganAtMs;
-  // A compare-and-set can only take effect directly after the version that it expects, so two cases need no clock. If
-  // the key still has that version, no attempt of the operation has taken effect. If that version is at least as new as
-  // the newest receipt that may be lost (`horizon`), a successful attempt would have a still newer receipt, which
-  // cannot be lost.
+  // The question is whether an earlier attempt may have succeeded and left one of the lost receipts. In general, that
+  // takes a comparison of times. But a compare-and-set can only succeed directly after the version that it expects, so
+  // in two cases the versions alone rule it out:
+  //
+  // - The key still has the expected version, so no attempt has succeeded.
+  // - The expected version is at least as new as the newest receipt that may be lost (`horizon`). A successful attempt
+  //   would have left a still newer receipt, which cannot be lost.
   const replaced = operation.function.replaces?.(operation.argument);
   if (replaced !== undefined) {
     if (compareBallots(replaced, content.version) === 0 || compareBallots(replaced, horizon.ballot) >= 0) return true;

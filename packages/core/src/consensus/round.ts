@@ -30,10 +30,14 @@ export interface Recorder {
 
 export interface RoundSetting extends Now {
   /**
-   * The true time is between `earliestMs` and `latestMs`. Both equal `wallMs`, unless the node suspects that a clock is
-   * wrong.
+   * A lower bound on the true time. It equals the proposer's wall clock (`wallMs`), unless the node suspects that a
+   * clock is wrong.
    */
   readonly earliestMs: number;
+  /**
+   * An upper bound on the true time. It equals the proposer's wall clock (`wallMs`), unless the node suspects that a
+   * clock is wrong.
+   */
   readonly latestMs: number;
   /**
    * Set if an earlier proposer's clock may have been far behind, so that recent receipts may have old timestamps. The
@@ -320,9 +324,12 @@ export class Round {
     // (`spans`).
     const isCovered = (receipt: Receipt): boolean => receipt === own || covers(base.spans, receipt.ballot);
     return earlierAttempt(searched.receipts.filter(hasId), {
-      // `check` is a hash that tells apart different requests with one idempotency key. A DynamoDB SDK's retry has the
-      // check `ANY_ATTEMPT` instead, and matches any receipt. If such a retry was rejected, its receipt also matches a
-      // first attempt that arrives late, so that both get the same response.
+      // `check` is normally a hash of the request, which detects an idempotency key that is reused for a different
+      // request. A DynamoDB SDK's retry needs no such hash, because its idempotency key is derived from the whole
+      // request. It has the constant `ANY_ATTEMPT` instead, and matches any receipt with its key.
+      //
+      // A retry can overtake a delayed first attempt. If the retry was rejected, its receipt also matches that first
+      // attempt, so that both get the same response.
       isSame: (receipt) =>
         receipt.check === check ||
         check === ANY_ATTEMPT ||
@@ -372,9 +379,14 @@ export class Round {
 }
 
 /**
- * Whether a rejected operation needs a receipt, so that its other attempts are rejected too. A rejected retry always
- * does, because the first attempt may still arrive. So does a first attempt whose retry could succeed after the key has
- * changed. A failed compare-and-set needs none, and so costs no write: the version that it expects can never return.
+ * Whether a rejected operation needs a receipt, so that its other attempts are rejected too.
+ *
+ * A rejected retry always needs one, because its first attempt may still arrive. A rejected first attempt needs one if
+ * the error depends on the key's content, such as "already exists": the content may change, and a retry would then
+ * succeed. Two kinds of first attempt need none even then, and so cost no write:
+ *
+ * - One whose idempotency key a node has generated, because that node stops retrying once it has a response.
+ * - A compare-and-set, because the version that it expects can never return.
  */
 function needsReceipt({ isRetry, operation }: Attempt, { code }: Failure): boolean {
   if (isRetry) return true;

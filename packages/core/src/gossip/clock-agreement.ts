@@ -28,8 +28,12 @@ export function middleOffset(readings: readonly ClockReading[]): number {
 }
 
 /**
- * The offset that more than half of all `members` share, within `apartMs`; undefined if there is no such majority.
- * Members without a reading count as disagreeing.
+ * Finds the wall time on which more than half of all `members` agree. The result is an offset in milliseconds: adding
+ * it to this node's monotonic clock gives that wall time. Each of `readings` has such an offset for one member's wall
+ * clock.
+ *
+ * A clock agrees if it is within `apartMs` of the median, plus its possible drift since it was measured. Members
+ * without a reading count as disagreeing. Undefined if there is no majority.
  */
 export function agreedOffset(readings: readonly ClockReading[], members: number, apartMs: number): number | undefined {
   if (readings.length * 2 <= members) return undefined;

@@ -89,7 +89,11 @@ export function encodeOrigin(writer: Writer, snapshot: OriginSnapshot): void {
   writeEntries(writer, snapshot.entries, 0);
 }
 
-/** The values in the result are slices of the reader's bytes. @throws MalformedError for bytes that are not exactly one snapshot */
+/**
+ * Decodes what this node has stored on disk of the gossip entries that one member (their *origin*) has published. The
+ * values in the result are slices of the reader's bytes.
+ * @throws MalformedError if the bytes are not exactly one such stored set of entries
+ */
 export function decodeOrigin(reader: Reader): OriginSnapshot {
   readHead(reader, "a snapshot of an origin", (kind) => kind === KIND_SNAPSHOT);
   const digest = readDigest(reader);

@@ -319,13 +319,14 @@ export class GossipState {
   }
 
   /**
-   * Compares a peer's digest of one member with what this node knows. Records a newer heartbeat in `news`, and adds to
-   * `missing` the entries that the peer lacks. Returns this node's digest of that member.
+   * Compares a peer's gossip digest of one member with what this node knows. Records a newer heartbeat in `news`, and
+   * adds to `missing` that member's gossip entries (published keys and values) that the peer lacks. Returns this node's
+   * digest of that member.
    *
    * `isOfPeer` says that the digest describes the peer itself. If this node has newer entries of the peer than the peer
    * does, they are forged, or come from a process on a copy of the peer's data directory. The peer is then sent all of
-   * them, because it needs the first one (`START_KEY`) to tell the two cases apart. That entry is a proof which only a
-   * holder of the data directory can create.
+   * them, including the first (`START_KEY`), which is signed with a secret from the data directory. A valid signature
+   * on a start that the peer did not make shows a copy. Otherwise the entries are forged.
    *
    * The peer might never learn of these entries otherwise: if they give a false address for it, other members cannot
    * start a gossip round with it.
@@ -352,18 +353,23 @@ export class GossipState {
 
   /**
    * Handles gossip entries that a peer has sent under this node's own instance ID. They may reveal another process on a
-   * copy of this data directory (`news.rival`), or a forgery (`news.claimedBoot`). A delta that does not begin with the
-   * first entry (`START_KEY`) is ignored, because only that entry proves who published the others.
+   * copy of this data directory (`news.rival`), or a forgery (`news.claimedBoot`).
+   *
+   * The first entry that a member publishes after each start (`START_KEY`) is a record of that start, signed with a
+   * secret from its data directory. Only that signature tells a copy from a forgery, so a delta that begins at a later
+   * entry is ignored.
    */
   #hearOfSelf(delta: Delta, news: CollectedNews): void {
     if (delta.after > 0) return;
     const version = delta.entries.at(-1)?.version ?? 0;
     const mark = delta.entries.find(({ key }) => key === START_KEY)?.value;
     const isClaim = this.#isClaim({ ...delta, version });
-    // `delta` has gossip entries that claim to come from this node. `mark`, the value of their entry `START_KEY`,
-    // proves which process published them. Check it even if the entries are not newer than this node's own (`isClaim`
-    // is false). A member may send the proof of an earlier start on purpose: if that start is genuine, but did not
-    // happen on this data directory, then this directory is an old copy.
+    // `delta` has gossip entries that claim to come from this node. `mark` is their record of a start of this member,
+    // signed with a secret from the data directory. If the signature is valid, but this directory has not made that
+    // start, a copy of the directory has been running.
+    //
+    // Such a copy need not be ahead of this node, and another member may send just the record of its start to reveal
+    // it. So check `mark` even if the entries are not newer than this node's own (`isClaim` is false).
     if ((isClaim || mark !== undefined) && this.#judge.start(mark) === "copy") news.rival = true;
     else if (isClaim) news.claimedBoot = Math.max(news.claimedBoot ?? 0, delta.boot);
   }

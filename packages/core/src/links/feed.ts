@@ -38,13 +38,16 @@ export const feedCursor = fields({
   pass: u32,
   reached: feedNumber,
   /**
-   * `end` is the last number that the change feed had when it was read up to this cursor. `mark` is the random number
-   * that the feed's member had drawn when its process started. For each of its recent starts, a member keeps on disk
-   * that random number, and the last feed number that it has served. Both values come back with the cursor when the
-   * other site resumes. If they are not in the member's own list, it must be running on an old copy of its data
-   * directory.
+   * The last number that the change feed had when it was read up to this cursor. It comes back with the cursor when the
+   * other site resumes. If the feed's member finds on its disk that it has never served this number, it must be running
+   * on an old copy of its data directory.
    */
   end: feedNumber,
+  /**
+   * The random number that the change feed's member had drawn when its process started. A member keeps these numbers on
+   * disk for its recent starts. If the other site resumes with a cursor whose number the member does not know, the
+   * member must be running on an old copy of its data directory.
+   */
   mark: u48,
   /**
    * How many entries of the change feed the sending site has read up to this cursor. The link's status uses it to
@@ -52,10 +55,13 @@ export const feedCursor = fields({
    */
   count: mapped(u48, (count: number) => Math.min(count, 2 ** 47), Number),
   /**
-   * The ranges of feed numbers beyond the cursor's number, `reached`, that were already replicated. If there are any,
-   * they come from reading the feed further than `reached`. The cursor's `end` and `mark`, by which a member checks
-   * that it has really served what the cursor claims, are then those of the furthest read, so that the check covers
-   * these ranges too.
+   * Ranges of feed numbers above `reached` that the other site already has. `reached` is the number up to which it has
+   * the change feed without a gap, so these ranges say what need not be offered again after a reconnect.
+   *
+   * A cursor's `end` and `mark` say how long the feed was when it was read, and in which start of its member. When the
+   * link resumes, that member compares them with its disk, to detect that it runs on an old copy of its data directory.
+   * If a cursor has ranges, the two fields come from the read that got furthest, so that this check covers the ranges
+   * too.
    */
   spans: unsent<readonly Span[]>(),
 });

@@ -8,8 +8,9 @@ import { readLinkMessage, writeLinkMessage, type LinkMessage } from "./messages.
 
 const LENGTH_BYTES = 4;
 /**
- * The most frames that one message is split into when short frames are requested. More would exceed the receiver's rate
- * limit for frames.
+ * On a slow connection, a link splits its messages into short frames, so that the receiver keeps seeing signs of life.
+ * This is the most frames that it makes of one message for that purpose. More would exceed the receiver's rate limit
+ * for frames.
  */
 const SHORT_FRAMES_MAX = linkLimits.frameRate.atOnce / 10;
 
@@ -41,7 +42,7 @@ export class FrameJoiner {
 
   /**
    * Adds a frame, and returns the message if the frame completes it. An empty frame is only a keep-alive.
-   * @throws MalformedError
+   * @throws MalformedError if the message is longer than `bytesMax`, or the frames do not make a valid message
    */
   take(frame: Uint8Array, bytesMax: number): LinkMessage | undefined {
     if (frame.length === 0) return undefined;

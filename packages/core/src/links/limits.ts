@@ -6,11 +6,16 @@ export const linkLimits = {
   linksMax: 1_000,
   bucketsMax: 32,
   /**
-   * A link's settings are gossiped as facts of limited size. The key prefix and the addresses (`toCharsMax`) must fit
-   * into one fact together, and the CA certificates (`caCharsMax`) into another.
+   * The maximum size of a link's key prefix. It is gossiped in one fact with the link's addresses, and facts have a
+   * limited size.
    */
   prefixBytesMax: 256,
+  /**
+   * The maximum total length of the other site's addresses in a link's settings. They must fit into one fact with the
+   * link's key prefix.
+   */
   toCharsMax: 1_000,
+  /** The maximum length of a link's CA certificates, which must fit into one fact. */
   caCharsMax: 3_900,
   keepDeletesMs: 2 * 24 * 3_600_000,
   keepDeletesMinMs: 10 * 60_000,
@@ -21,19 +26,23 @@ export const linkLimits = {
    */
   frameBytesMax: 64 * KIB,
   /**
-   * The maximum size of a message between linked sites. A message that contains states may be larger. The offer of
-   * their keys has announced their size, so the receiver has reserved memory for them, and checks them against that
-   * amount.
+   * The maximum size of a message between linked sites, except for a message that carries keys' states. The sender
+   * announces the sizes of states beforehand, in its offer, so the receiver checks such a message against the memory
+   * that it has reserved for those states.
    */
   messageBytesMax: 2 * MIB,
-  /** A batch has at most `batchKeysMax` keys and `batchBytesMax` bytes, unless it consists of a single larger state. */
+  /** The most keys that a link offers to the other site in one batch. */
   batchKeysMax: 512,
+  /** The most bytes of states in one batch that a link sends, unless the batch consists of a single larger state. */
   batchBytesMax: MIB,
   /**
-   * In each direction of a link, at most `batchesMax` batches of keys and `windowBytesMax` bytes may have been sent
-   * without a confirmation from the other site.
+   * In each direction of a link, at most this many batches of keys may have been sent without a confirmation from the
+   * other site.
    */
   batchesMax: 16,
+  /**
+   * In each direction of a link, at most this many bytes may have been sent without a confirmation from the other site.
+   */
   windowBytesMax: 4 * MIB,
   /**
    * A sender stops reading the change feeds while this many keys are waiting to be sent. The links of a member divide
@@ -68,12 +77,16 @@ export const linkLimits = {
     textBytes: 8 * KIB,
   },
   /**
-   * Rate limits on the frames, checkpoints (requests to save a position) and connection attempts that come from the
-   * other site. They are far above what a correct site causes. Frames of the maximum size are not counted. Connection
-   * attempts are limited because each may make this site store a new pairing.
+   * The rate limit on frames from the other site, far above what a correct site causes. Frames of the maximum size are
+   * not counted.
    */
   frameRate: { atOnce: 10_000, perSecond: 2_000 },
+  /** The rate limit on the other site's requests to save a position, far above what a correct site causes. */
   checkpointRate: { atOnce: 50, perSecond: 10 },
+  /**
+   * The rate limit on the other site's connection attempts, each of which may make this site store a new pairing. It is
+   * far above what a correct site causes.
+   */
   callRate: { atOnce: 30, perSecond: 2 },
 
   heartbeatMs: 2_000,

@@ -24,12 +24,12 @@ export interface LinkTerms extends Narrowing {
    */
   readonly secret: string;
   readonly keepDeletesMs: number;
-  /**
-   * `tokenAt` is the timestamp at which the link's token was last set. `mergeAt` is the timestamp at which an operator
-   * last gave the option `--merge`, or 0 for never. That option lets the sites pair anew and merge the data that both
-   * already have.
-   */
+  /** The timestamp at which the link's token was last set. */
   readonly tokenAt: number;
+  /**
+   * The timestamp at which an operator last gave the link's option `--merge`, or 0 for never. That option lets the
+   * sites pair anew and merge the data that both already have.
+   */
   readonly mergeAt: number;
   readonly resyncs: number;
 }
@@ -52,9 +52,9 @@ export interface Pairing {
   readonly own: LinkSide;
   readonly other: LinkSide;
   /**
-   * The time at which the link's token was set (`LinkTerms.tokenAt`), for the token with which the calling site has
-   * connected under this pairing. It shows whether the present token is already in use. If so, the inviting site
-   * refuses a different cluster that presents it.
+   * Identifies the link's token with which the calling site has connected under this pairing, by the time at which that
+   * token was set. If the present token's time (`LinkTerms.tokenAt`) is not later than this, the present token is
+   * already in use. The inviting site then refuses a different cluster that presents it.
    */
   readonly tokenAt: number;
 }

@@ -153,7 +153,11 @@ export function writeLinkMessage(writer: Writer, message: LinkMessage): void {
   (messages[message.kind] as Field<object>).write(writer, message);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes one message from the other site of a link.
+ * @throws MalformedError if the message is of an unknown kind, is too long, has an invalid field, or has bytes left
+ * over
+ */
 export function readLinkMessage(reader: Reader): LinkMessage {
   const kind = linkKind.read(reader);
   if (kind !== "states" && reader.remaining > linkLimits.messageBytesMax)

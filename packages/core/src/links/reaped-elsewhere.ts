@@ -17,9 +17,9 @@ import { isExpired } from "../versions/sibling.js";
  * them here too.
  */
 export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number): KeyState {
-  // If the state from the other site has no version that is new here, it may just be an old state that arrives late.
-  // That would explain why it does not know this site's tombstones, without the other site having reaped them. So they
-  // must stay.
+  // Below, a local tombstone that the other site's state (`arrived`) does not know is taken as reaped by that site, and
+  // is removed here too. That conclusion is not safe if `arrived` has no version that is new here. It may then be a
+  // delayed state from before the delete, so the local tombstones must stay.
   if (arrived.siblings.every(({ dot }) => held.vector.covers(dot))) return arrived;
   const reaped = held.siblings.filter(
     (each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot),
@@ -29,11 +29,13 @@ export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number
 }
 
 /**
- * Whether merging would let the tombstone in this site's state, `held`, hide the live value in the state that has
- * `arrived` over a read-only link. Normally `replacingReaped` prevents that, by removing tombstones that the other site
- * has already reaped. It cannot if the tombstone wins by last-write-wins, or if the tombstone's clock covers the value.
- * The latter can happen if the other site has got the deleted value back, by merging its data with that of a third site
- * (the option `--merge` of a link).
+ * Whether a tombstone in this site's state of a key (`held`) would win a merge against the live value that has
+ * `arrived` over a read-only link. The caller then refuses the arrived state until that tombstone has been reaped here.
+ * This happens in two cases:
+ *
+ * - The bucket uses last-write-wins, and the tombstone has the later timestamp.
+ * - The arrived value is one that the tombstone has deleted. The other site may have reaped its own tombstone, and then
+ *   received the old value again from a third site that still had it (the option `--merge` of a link).
  */
 export function isHiddenBy(held: KeyState, arrived: KeyState, mode: ConflictMode, nowMs: number): boolean {
   return !isDead(arrived, nowMs) && isDead(merge(held, arrived, mode), nowMs);

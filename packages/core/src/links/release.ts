@@ -33,9 +33,10 @@ export interface Release {
 export const NO_RELEASE: Release = { pass: 0, released: { number: 0n, atMs: 0 }, pending: [] };
 
 /**
- * When the other site confirms a feed number, this site remembers that for the link's `keepDeletes` period. Afterwards
- * the tombstones up to that number may be reaped. At most this many numbers are remembered in each period, which keeps
- * the stored list short.
+ * The tombstones up to a feed number may be reaped once the other site has confirmed that number twice, at least the
+ * link's `keepDeletes` period apart. So this site must store first confirmations with their times. To keep that list
+ * short, it stores at most this many in each period, evenly spaced. Skipping a confirmation only delays reaping a
+ * little, because the next stored one includes its number.
  */
 export const STEPS = 8;
 

@@ -24,9 +24,12 @@ export function successorOf(link: SiteLink, all: readonly SiteLink[]): SiteLink 
 }
 
 /**
- * Whether `link` can be removed permanently in favour of `successor`, a conflicting link that is used instead of it.
- * That requires `successor` to have a pairing and to be the newer one. An older successor is not enough: it may have
- * been removed already, without this member having heard of that yet.
+ * Whether `link` can be removed permanently. `successor` is another link of this site that is used instead, because the
+ * two cannot both exist, for example because they have the same name.
+ *
+ * `successor` must have a pairing, which makes the choice final: a link with a pairing is never replaced. It must also
+ * be newer than `link`. An older link with a pairing is preferred too, but it may have been removed already, without
+ * this member having heard of that yet.
  */
 export function isAbandoned(link: SiteLink, successor: SiteLink): boolean {
   return successor.pairing !== undefined && isNewer(successor, link);

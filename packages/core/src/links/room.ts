@@ -8,7 +8,10 @@
 export interface Claim {
   readonly link: string;
   readonly bytes: number;
-  /** Called when the memory has been granted. */
+  /**
+   * Called when the link may go ahead with its batch of keys, because `bytes` of the memory budget that all links of
+   * the node share have been reserved for the batch's states.
+   */
   readonly run: () => void;
   /**
    * Asks the link to free the memory that this request was granted. It is called when the link's batch has held that
@@ -153,9 +156,12 @@ export class Room {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        // Grant memory to the links' batches of keys that are waiting for it. The memory is divided into lanes, by how
-        // long a batch may hold it. The lanes with long time limits serve the batches in the order of arrival. In lane
-        // 0, which has the shortest limit, the links with the highest throughput go first.
+        // A link's batch of keys needs memory for its states, from a budget that all links share. Give the waiting
+        // batches that memory where possible. The budget is divided into lanes, each with a fixed limit on how long a
+        // batch may hold its memory (`LANES`).
+        //
+        // The first pass fills the lanes with long limits, in the order of arrival. The second also fills lane 0, which
+        // has the shortest limit, and takes the links with the highest throughput first.
         for (const lane of this.#lanes) lane.isAwaited = false;
         for (const claim of this.#waiting) this.#place(claim, 1);
         const rate = ({ link }: Claim): number => this.#habitOf(link).bytesPerMs;
@@ -185,10 +191,16 @@ export class Room {
   }
 
   /**
-   * Chooses the lane that grants this request for memory. The lanes are the parts of the links' memory budget, sorted
-   * by how long a batch may hold memory in them. Among those from index `fromLane` on that have room, this takes the
-   * one with the longest time limit, which leaves the earlier lanes free for quick batches. A full lane can still grant
-   * one request beyond its size (`beside`), but a link may use that exception in only one lane at a time.
+   * Chooses the lane from which a link's batch of keys gets its memory, or undefined if the batch must wait. The lanes
+   * are the parts of the links' memory budget. Each limits how long a batch may hold its memory, and they are sorted
+   * from the shortest limit to the longest.
+   *
+   * The caller excludes the lanes before `fromLane`, for example because the batch is expected to be too slow for them.
+   * Of the others that have room, this takes the last, so that the lanes with short limits stay free for quick batches
+   * when slow ones fill the rest.
+   *
+   * A full lane can still accept one batch beyond its size (`beside`), but a link may use that exception in only one
+   * lane at a time.
    */
   #laneFor(claim: Claim, fromLane: number): Lane | undefined {
     const isBeside = this.#lanes.some(({ beside }) => beside !== claim && beside?.link === claim.link);

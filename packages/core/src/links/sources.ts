@@ -31,10 +31,13 @@ export function sourcesAfter(known: string, told: string, cluster: string): stri
   const tags = tagsIn(told);
   if (!tags.includes(own)) return told;
   const ring = tags.slice(tags.lastIndexOf(own) + 1);
-  // This site is itself in the chain of sites through which the bucket's settings have come, so the links form a cycle.
-  // One site in it must keep its own settings. That is this site if it has not adopted the other site's settings so
-  // far. If several sites closed the cycle at the same time, all have adopted settings already. Then only the site with
-  // the lowest tag (the end of its cluster id) stops adopting them.
+  // A calling site adopts a linked bucket's settings from its inviting site, which may adopt them from a further site,
+  // and so on. This site appears in that chain itself, so the links form a cycle, such as A from B, B from C, and C
+  // from A. One site in the cycle must keep its own settings.
+  //
+  // That is this site if it has not adopted its inviting site's settings so far (`known` is empty). If several sites
+  // closed the cycle at the same time, all have adopted settings already. Then only the site with the lowest tag (the
+  // end of its cluster id) stops adopting them.
   return known === "" || ring.every((tag) => own < tag) ? "" : ring.join("");
 }
 

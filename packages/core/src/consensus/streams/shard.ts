@@ -54,7 +54,11 @@ const PAGE_LIFE_MS = limits.streamRetentionMs + 60 * 60_000;
 const PAGES_PER_MS = 1_000;
 const FORMAT = 1;
 
-/** The page number for a time. A shard that begins at this time or later has only pages above this number. */
+/**
+ * The number at which a shard of a change stream starts numbering its pages, if it begins at the time `atMs`. Page
+ * numbers start from the clock and not from 0, so that a shard which expires and begins again reuses no number. A shard
+ * that begins at this time or later has only pages above this number.
+ */
 export function firstPageAt(atMs: number): number {
   return Math.floor(atMs) * PAGES_PER_MS;
 }
@@ -169,7 +173,10 @@ export function writeEntries(writer: Writer, entries: readonly StreamChange[]): 
   }
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes the changes of items that one page of a change stream holds.
+ * @throws MalformedError if the bytes are cut off, a version is invalid, or there are more changes than a page may have
+ */
 export function readEntries(reader: Reader): StreamChange[] {
   return Array.from({ length: reader.count(12, limits.streamPageChangesMax) }, () => ({
     hash: reader.u64(),

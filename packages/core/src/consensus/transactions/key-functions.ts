@@ -68,8 +68,9 @@ function applyClaim<Argument>(
 ): RegisterStep {
   const { text } = occasion.primitives;
   const run = (on: Content, ballot = occasion.ballot): RegisterStep => {
-    // The proposer may have run the expensive part of `inner` in advance (`computed`), on the key's stored value. That
-    // result is not valid if `on` has the value from another transaction's intent instead.
+    // `inner` is the operation that the transaction performs at this key, and `on` is the content to run it on. The
+    // proposer may have run the operation's expensive part in advance (`computed`), on the key's stored value. That
+    // result is not valid if `on` has another value, taken from another transaction's intent.
     const computed = on.value === content.value ? occasion.computed : undefined;
     return inner.apply(on, argument, { ...occasion, ballot, computed });
   };
@@ -81,8 +82,10 @@ function applyClaim<Argument>(
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
       const after = resolved(content, met, met.ballot);
-      // An intent keeps an expired value from being deleted. No condition may be checked against such a value, so wait
-      // for the other transaction.
+      // The key has the intent of another transaction (`met`), whose outcome is not known here. The key's value without
+      // that intent (`before`) or with it (`after`) is past its expiry. The proposer normally deletes an expired value
+      // before it runs an operation, but cannot while the key has an intent. The operation's condition must not see the
+      // expired value, so wait until the intent is resolved.
       if (hasExpired(before, occasion.nowMs) || hasExpired(after, occasion.nowMs)) return { kind: "blocked" };
       // Another transaction has an intent on this key, so the key will have the content `before` if that transaction
       // aborts, and `after` if it commits. If the operation is rejected in the same way for both, for example by a
@@ -93,9 +96,10 @@ function applyClaim<Argument>(
         step.kind === "refused" && other.kind === "refused" && other.failure.detail === step.failure.detail;
       return failsAnyway ? step : { kind: "blocked" };
     }
-    // The key's value is past its expiry, and only the other transaction's intent has kept it from being deleted. So
-    // remove that intent, and store no new one yet. The coordinator then sends this operation again, and the proposer
-    // deletes the value before running it.
+    // The key has an intent (`met`) whose transaction attempt is known to have committed or aborted, and `free` is the
+    // key's content with that intent resolved accordingly. The value in `free` is past its expiry, and only the intent
+    // has kept it from being deleted. So store `free`, without a new intent yet. The coordinator then sends this
+    // operation again, and the proposer deletes the value before running it.
     if (hasExpired(free, occasion.nowMs)) return { kind: "done", next: free };
   }
   const step = run(free);

@@ -95,9 +95,13 @@ export const FINISH: RegisterFunction<Attempt> = {
 };
 
 /**
- * A transaction that was rejected, as by a failed condition, is final: a retry only gets the response that its record
- * has stored. An aborted one may begin again. This turns a rejected transaction into an aborted one, if its stored
- * response equals the argument. That is safe, because a rejected attempt has changed nothing.
+ * Lets a transaction that was rejected, as by a failed condition, run again under the same idempotency key. Normally a
+ * rejection is final, and a retry only gets the response that the record has stored. But in DynamoDB's API, a new call
+ * with the token of a cancelled transaction must try it again.
+ *
+ * So this turns the rejected transaction into an aborted one, which may begin a new attempt. It does so only if the
+ * stored response equals the argument, which is the rejection that the caller has seen. That is safe, because a
+ * rejected attempt has changed nothing.
  */
 export const REOPEN: RegisterFunction<Uint8Array> = {
   name: "transaction-reopen",

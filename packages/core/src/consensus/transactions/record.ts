@@ -44,11 +44,14 @@ export interface TransactionRecord extends Proposal, Decision {
   /** The number of attempts so far. */
   readonly attempts: number;
   /**
-   * When the first attempt began, and (`begunAtMs`) the current one, in milliseconds since the epoch. In a conflict
-   * between transactions, the one that first began earlier wins. `begunAtMs` also shows whether a bucket was deleted
-   * after the attempt began.
+   * When the transaction's first attempt began, in milliseconds since the epoch. In a conflict between transactions,
+   * the one that first began earlier wins.
    */
   readonly firstAtMs: number;
+  /**
+   * When the transaction's current attempt began, in milliseconds since the epoch. It shows whether a bucket was
+   * deleted after the attempt began.
+   */
   readonly begunAtMs: number;
 }
 
@@ -130,14 +133,17 @@ export function encodeRecord(text: TextCodec, record: TransactionRecord): Uint8A
 }
 
 /**
- * Decodes the transaction record that a register holds as its value. Undefined if the register has no value. @throws
- * MalformedError
+ * Decodes the transaction record that a register holds as its value. Undefined if the register has no value.
+ * @throws MalformedError if the value is not a transaction record
  */
 export function recordIn(text: TextCodec, { value }: Content): TransactionRecord | undefined {
   return value && decodeRecord(text, value.bytes);
 }
 
-/** @throws MalformedError */
+/**
+ * Decodes a transaction's record.
+ * @throws MalformedError if the bytes have an unknown format or state, are cut off, or continue after the record
+ */
 export function decodeRecord(text: TextCodec, bytes: Uint8Array): TransactionRecord {
   const reader = new Reader(text, bytes);
   if (reader.u8() !== FORMAT) throw new MalformedError("not the record of a transaction");

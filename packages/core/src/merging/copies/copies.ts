@@ -15,7 +15,7 @@ import { hashOf, withHistories, type Exported } from "./history.js";
 import { renamed } from "./renaming.js";
 
 export interface CopyTarget {
-  /** The version vector of the key to which the copies are written. */
+  /** The present version vector of the key into which an import or an undo writes its copies of earlier versions. */
   readonly vector: VersionVector;
   /**
    * An import or an undo writes copies of earlier versions to a key. This says whether the key's present versions
@@ -52,15 +52,16 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
 }
 
 /**
- * An import or an undo writes copies of versions, and gives made-up dots to the writes that the originals had seen.
- * This chooses the lifetime (the group of actors) for those dots.
+ * An import or an undo writes copies of a key's versions, and gives made-up dots to the writes that the originals had
+ * seen. This chooses the made-up lifetime to which the actors of those dots belong.
  *
- * If the same versions are imported twice as siblings, they get the same lifetime, so that a merge counts their changes
- * once.
+ * If the same versions are imported twice, and both imports stay as siblings, they get the same lifetime. Their changes
+ * then have the same dots, and a merge counts them once.
  *
- * Copies that replace the key's versions need a new lifetime. To replace those versions, each copy's clock must cover
- * all dots that the key has had, including all of an earlier import. If the copies used those dots again, each would
- * seem to have seen the changes of the others.
+ * Copies that replace the key's versions need a new lifetime, because each copy's clock must then cover all dots that
+ * the key has had. Suppose that an earlier import gave Ada's change the dot X1, and Bob's X2. Both new copies cover X1
+ * and X2. If they used these dots for the two changes again, Ada's copy would seem to have seen Bob's change, and the
+ * reverse.
  */
 function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTarget, hashing: Hashing): Lifetime {
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();

@@ -1,6 +1,7 @@
 /**
- * A version's history is what a merge needs besides the value: its clock and its record, in a form that can be imported
- * into any key (docs/formats/history.md). For two siblings, an export has:
+ * An exported version's *history* is what a merge needs besides the value: its vector clock and its change record
+ * (docs/formats/history.md). Both are *renamed*: their real actors are replaced by made-up ones, so that they can be
+ * imported into any key without reusing real dots. For two siblings, an export has:
  *
  *     value 1   format, family, renamed clock 1, renamed record 1, hash of all this and value 1
  *     value 2   format, family, renamed clock 2, renamed record 2, hash of all this and value 2

@@ -29,7 +29,10 @@ import { isBeforeAllWrites } from "../read/copied-clocks.js";
 import { sealAgain } from "./sealing-again.js";
 
 export interface Renamed {
-  /** The version's vector clock, with its actors renamed. */
+  /**
+   * The version's vector clock, with made-up actors in place of the real ones. An import or an undo stores a copy of
+   * the version as a new write, which needs this history for merges, but must not reuse real dots.
+   */
   readonly past: VersionVector;
   /**
    * The version's change record, with its actors renamed. A record normally refers to its own version's dot and
@@ -51,18 +54,23 @@ const DOTS_BEYOND_BYTES = 65_536;
  * record, an empty list of dots means "before all writes". In the record of an imported version, this dot replaces each
  * such empty list.
  *
- * Otherwise the imported version and a version that knows nothing of the import would seem to have started from the
- * same empty key. A merge would then take each counter's whole value for new increments, and add the two values,
- * although both may include the same increments.
+ * Every clock covers an empty list. So the imported version and a version that knows nothing of the import would seem
+ * to have started from the same empty key. A merge would then add their counters, although both may include the same
+ * increments. That other version's clock does not cover this dot, so the merge sees that the two have no known common
+ * start, and does not add them.
  */
 function startOf({ boot, birth }: Lifetime): Dot {
   return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
 }
 
 /**
- * Returns each version's clock and change record with all actors renamed to made-up ones in `lifetime`, for an export,
- * an import or an undo. Undefined if the versions have no information about their common ancestor, or if the renamed
- * clocks would be too large for a key.
+ * An import or an undo stores copies of versions as new writes. To merge as the originals did, the copies need the
+ * originals' clocks and change records, but they must not reuse real dots. So this returns each version's clock and
+ * record with made-up actors in place of the real ones. An export stores the same form. The new actors belong to
+ * `lifetime`, which the caller has made up, and which no node has.
+ *
+ * Undefined if the versions have no information about their common ancestor, or if the new clocks would be too large
+ * for a key.
  */
 export function renamed(
   versions: readonly MergeVersion[],
@@ -75,8 +83,10 @@ export function renamed(
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
   // `isPlain` is true for a version that tells a merge nothing about what its write has changed. If that holds for all
-  // versions, their clocks and records are not worth exporting or importing. A put without a read tells something even
-  // without a change record, because it is known to have overwritten its counters.
+  // versions, their clocks and records are not worth exporting or importing.
+  //
+  // A version without a change record normally tells nothing. The exception is a put whose writer had not read the key.
+  // That writer cannot have incremented any counters in the value, so a merge knows that they were set.
   const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
@@ -158,11 +168,12 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
  * selects the real actors that need such a replacement:
  *
  * - Those that a change record mentions.
- * - Those of which two versions have seen writes that a third lacks. They show that the two have a later common
- *   ancestor. But such an actor is left out if a selected one has the same counters in all versions, and so shows the
- *   same.
+ * - Those that show that some versions share more history than all do. If Ada and Bob have seen an actor's write and Cy
+ *   has not, the common ancestor of Ada and Bob is later than that of all three. Such an actor is left out if an
+ *   already selected one has the same counters in all versions, and so shows the same.
  *
- * All other actors are left out, so clocks do not grow when a copy is exported and imported again.
+ * All other actors are left out. Each import adds actors of its own, so clocks would otherwise grow whenever a copy is
+ * exported and imported again.
  */
 function neededOf(columns: readonly Column[]): Column[] {
   const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
@@ -192,9 +203,12 @@ function newestIn(root: ChangeNode): number {
 }
 
 /**
- * Replaces the actors in a change record by made-up ones, for an export, an import or an undo. The actors keep their
- * order, because a merge that finds an increment twice keeps the one of the first actor. Each dot keeps its counter,
- * because the receipts of increments contain those counters, and are copied unchanged.
+ * Replaces the actors in a change record by made-up ones. An import or an undo stores copies of versions as new writes,
+ * which must not reuse real dots, and an export prepares the records for that.
+ *
+ * The actors keep their order. A retry through another node may have applied one increment under two actors. A merge
+ * keeps the first actor's increment, and must make the same choice for the copies. Each dot keeps its counter, because
+ * the receipts of increments contain those counters, and are copied unchanged.
  */
 class Names {
   readonly #actors: ReadonlyMap<string, Actor>;
@@ -225,9 +239,10 @@ class Names {
         since: this.since(provenance.since),
       },
       marks: this.since(marks),
-      // An imported version may overwrite a value with more fields, and must count as having removed those. So the
-      // root's `removals`, the writes that may have removed fields, must not be empty. `this.since` replaces an empty
-      // list by the made-up first write with which the clock of each imported version begins.
+      // The root's `removals` are the writes that may have removed fields which the value lacks. An import may
+      // overwrite a stored value that has more fields than the imported one, and must count as having removed those.
+      // With an empty list, a merge would find no write that could have done so. So `this.since` replaces an empty list
+      // by the artificial dot that stands for the beginning of the imported history (`startOf`).
       removals: isRoot ? this.since(removals) : this.#marks(removals),
       earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
       tally: tally && {

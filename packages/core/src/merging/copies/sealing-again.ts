@@ -1,9 +1,12 @@
 /**
- * A sealed value is salted with the dots of the writes that set it (record/sealing.ts). When a copy renames those dots,
+ * An import or an undo stores copies of versions, in whose change records the real dots are replaced by made-up ones.
+ * But a sealed value's digest is salted with its path and the dots of the writes that set it (record/sealing.ts). So
  * the value must be recovered from the siblings and sealed again, or a merge would no longer recognise it.
  *
- *     before   the old value of /email, sealed with the salt "/email/" and A1
- *     after    the same value, sealed with the salt "/email/" and the new name of A1
+ * For example, the write with the dot A1 has set an earlier value of `/email`, and the copies call that write X1:
+ *
+ *     in the original   the value is sealed with the salt "/email/" and A1
+ *     in the copy       the value is sealed with the salt "/email/" and X1
  */
 import { u32At } from "../../base/bytes.js";
 import type { Json } from "../values/json.js";
@@ -68,8 +71,9 @@ function sealBelow(path: MergePath, nodes: readonly ChangeNode[], rename: Rename
  */
 class Revealed {
   /**
-   * The path's sealed earlier values that could be recovered from the versions' present values or secret shares, by
-   * their digests.
+   * The path's sealed earlier values that are known again. The map's key is the digest that the change record has in
+   * place of the value. A value becomes known if some version's present value has that digest, or if two versions'
+   * secret shares together reveal it.
    */
   readonly #values = new Map<string, Json>();
 

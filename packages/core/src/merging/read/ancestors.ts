@@ -137,8 +137,9 @@ class Cut {
   }
 
   /**
-   * Looks for the path's old value among the earlier values that the change records keep. It searches the entries of
-   * this path, and those of any enclosing object or list that was replaced as a whole.
+   * Looks for the value that the path had in the common ancestor of two versions, that is, just after the writes that
+   * both have seen (`events`). It searches the earlier values in the change records: in the entries of this path, and
+   * in those of any enclosing object or list that was replaced as a whole.
    */
   #replacedAt(path: MergePath): Old {
     if (this.#replaced.has(path)) return this.#replaced.get(path);

@@ -70,10 +70,12 @@ function haveRivals(sides: readonly Side[]): boolean {
 }
 
 /**
- * Prepares edited copies of one conflicting value (`group`) for a merge with each other. A write that leaves a conflict
- * open stores each conflicting value again, and puts its own dot into the value's entry. Each copy would so look like a
- * new value as a whole. This replaces that dot by the write that first set the value, so that only the edits inside the
- * value count as changes.
+ * Prepares the sides in `group` for a merge with each other. They descend from one conflicting value, such as an
+ * object, that several writers have edited concurrently without resolving the conflict.
+ *
+ * Each of those writes has stored the value again, and has put its own dot into the value's entry. So each writer would
+ * seem to have replaced the whole object, and their edits of different fields could not be combined. This replaces that
+ * dot by the write that first set the value, so that only the edits inside the value count as changes.
  */
 export function withoutCarrying(path: MergePath, group: readonly Side[]): { path: MergePath; sides: Side[] } {
   const all = path.sides.map((side) => {

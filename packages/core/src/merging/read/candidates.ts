@@ -63,11 +63,13 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
-    // A conflicting object or list has record entries for the changes inside it (`parts`). Keep them only if it will be
-    // stored as a value that was edited during its conflict. That shows in `marks`, the writes that set or edited it,
-    // differing from `origin`, the writes that set it. If the two are equal, a later merge would read such entries as
-    // the work of a writer who saw no conflict here, and would take the conflict as ended (`isCarrier` in
-    // merge-path.ts).
+    // `parts` has the record entries for the changes inside a conflicting object or list. When the value is stored
+    // again, two things can explain such entries to a later merge (`isCarrier` in merge-path.ts). Either the value was
+    // edited while its conflict stayed open, or a writer who saw no conflict has changed it, which ends the conflict.
+    //
+    // The merge assumes the first only if `marks`, the writes that set or edited the value, differ from `origin`, the
+    // writes that set it. So if the two are equal, the entries must be left out, or the conflict would seem to have
+    // ended.
     const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
     return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };

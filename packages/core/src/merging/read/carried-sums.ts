@@ -1,7 +1,8 @@
 /**
- * An increment of a counter that is in conflict applies to each candidate (I906). The write stores it only once, in the
- * tally of the candidate that its writer was shown. The merge adds it to the other candidates, and to any resolution or
- * later change that has missed it.
+ * An increment of a counter that is in conflict applies to each of the conflicting values (I906). But the write stores
+ * it only once, in the tally of the value that its writer was shown. The merge adds it to the other values, and to any
+ * resolution or later change whose writer had not seen it. Here Ada and Bob have both read the conflict, were shown 99,
+ * and write concurrently:
  *
  *     conflict between    500 and 99
  *     Ada subtracts 1     stored: 500, and 98 with a total of -1      read: 499 and 98
@@ -52,9 +53,12 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
 }
 
 /**
- * `totals` has each actor's sum of the increments that were made while a counter was in conflict. This adds those that
- * the side has not seen to its value and tally. Returns the side unchanged if its value is no number, or if it has seen
- * only part of an actor's increments and does not record their sum.
+ * `totals` has each actor's sum of the increments that were made while a counter was in conflict. This adds the
+ * increments that the side has not seen to its value and tally.
+ *
+ * Returns the side unchanged if its value is no number, or if the missing amount is not known. For example, an actor's
+ * three increments add up to 10, and the side has seen the first two. Unless the side's tally has the sum of those two,
+ * the third cannot be computed.
  */
 function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefined): Side {
   const { at, version } = side;
@@ -71,9 +75,10 @@ function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefin
     const mine = own.get(formatActor(dot.actor));
     const isSame = mine?.from === from;
     if (isSame ? mine.dot.n > dot.n : version.clock.covers(dot)) continue;
-    // `total` is the sum of a series of increments by one actor. The side's clock covers only the first of them, and
-    // its tally does not say what those add up to. So the amount that its counter still lacks cannot be computed, and
-    // the side stays unchanged.
+    // This loop adds to the side's counter the increments that it has missed while the counter was in conflict. `total`
+    // is the sum of a series of increments by one actor. The side has seen some of that series but not all, and its
+    // tally does not say what the seen ones add up to. So the missing amount cannot be computed, and the side stays
+    // unchanged.
     if (!isSame && version.clock.get(dot.actor) >= from) return side;
     value = addDecimals(value, isSame ? addDecimals(sum, mine.sum, -1) : sum) as Decimal;
     if (isSame || mine === undefined) own.set(formatActor(dot.actor), total);

@@ -98,19 +98,23 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     return one ?? other ?? byStart(a, b);
   };
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // The rule `count` is for a number in a DynamoDB item, whose increments are all in its tally. So the only change
-    // that the tallies cannot explain is an assignment of the number. If both sides have assigned the same value, their
-    // later increments are added to it. But if one side's assignment has overwritten increments that the other side
-    // still has, the counter is not added up.
+    // The rule `count` is for a number in a DynamoDB item, which can be incremented or assigned. All its increments are
+    // in its tally. Adding up the tallies has failed here, so a side must have assigned the number. If both sides have
+    // started from the same value, their later increments are added to it.
+    //
+    // But if one side's assignment has overwritten increments that the other side still has, there is no sum. The merge
+    // then treats the two numbers like any other concurrent values, which may be a conflict.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(path, a.clock, b.clock);
     // The counter was in conflict in the common ancestor, and both sides have resolved that. If they chose the same
     // number, their later increments are added to it.
     if (old === "open") return fromEqualStarts(a, b);
-    // The two sides have created the key independently, and their change records no longer tell whether each set the
-    // counter or added to 0. A side's start value is its number minus the increments in its tally. If the start values
-    // are equal, both sides' increments are added to that value. Otherwise the counter is not added up. That doubt does
-    // not exist for release 0.2, in which a write always added to a counter.
+    // The two sides have created the key independently, so they have no common ancestor. Adding up their tallies has
+    // failed, so it is not known whether each has set the counter, or has added to 0. A side's start value is its
+    // number minus the increments in its tally. If the start values are equal, both sides' increments are added to that
+    // value. Otherwise there is no sum, and the two numbers may become a conflict.
+    //
+    // Versions from release 0.2 leave no such doubt, because there a write always added to a counter.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
     // The counter did not exist in the common ancestor, yet neither side has counted from 0. So on each side a schema
     // migration has computed the start value from other fields. Both start values include the amount that those fields
@@ -131,11 +135,12 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
 }
 
 /**
- * Whether a put has overwritten the counter in the first argument, and the second argument's clock has not seen that
- * put.
+ * Takes two versions of a counter. Returns whether a put has overwritten the counter in the first, and it is certain
+ * that the second version's writer had not seen that put.
  *
- * An import or an undo stores copies of earlier versions, and gives new dots to the writes that those had seen. A put
- * with such a new dot does not count. The other writer may well have seen that put under its original dot.
+ * That is not certain if the first version comes from an import or an undo, which gives new dots to the earlier writes.
+ * The second version's clock then lacks the put's new dot, but its writer may have seen the put under its original dot.
+ * The result is false in that case.
  */
 function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);

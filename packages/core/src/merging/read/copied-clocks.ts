@@ -34,14 +34,15 @@ export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
 }
 
 /**
- * The side's tally, without the receipts of those increments that an undo or an import has written again in another
- * side (I1173).
+ * Besides its running totals, a tally has receipts of increments. A merge that finds two receipts with one idempotency
+ * key assumes that a retry has applied the increment twice, and subtracts its amount once.
  *
- * A merge that finds two receipts with one idempotency key assumes that a retry has applied an increment twice, and
- * subtracts its amount once. But a restored version has copies of the original increments, with the same receipts under
- * new dots. Its clock also covers the originals, which it has overwritten, so the merge does not add them a second
- * time. If this side kept its receipts, the merge would subtract an increment that it has counted only once, and so
- * lose it.
+ * An undo or an import also produces two such receipts. Suppose that the given side has an original increment. Another
+ * of `sides` is a restored version, which has a copy of that increment, with the same receipt under a new dot. The
+ * restored version's clock also covers the original, which it has overwritten, so the merge counts the increment only
+ * once. Subtracting it would then lose it.
+ *
+ * So this returns the given side's tally without the receipts of which another side has such a copy (I1173).
  */
 export function tallyBesideCopies({ at: { tally }, version: { clock } }: Side, sides: readonly Side[]): Tally {
   let { totals } = tally;

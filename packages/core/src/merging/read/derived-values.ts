@@ -40,10 +40,10 @@ export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Sha
     const levels = path.levels(shape);
     return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
       if (levels[there]?.parts?.has(key) === true) return false;
-      // `side` and `other` are two versions of a list, to whose elements the clients' schemas have added IDs as
-      // defaults. The ID `key` is only in the list of `side`. If no writer has inserted that element there, and none
-      // has removed it from `other`, both lists must have the element. The two schemas have then given it different
-      // IDs.
+      // `side` and `other` are two versions of a list whose elements had no IDs, until each client's schema added its
+      // own as defaults. The ID `key` occurs only in the list of `side`. Check that no writer has inserted its element
+      // there, and that none has removed it from `other`. If so, `other` has the same element under a different ID, and
+      // the two lists cannot be merged by their IDs.
       const elements = path.below(shape, key).sides;
       return isDerivation(elements[here]?.at.entry) && elements[there]?.at.node === undefined;
     });

@@ -1,10 +1,9 @@
 /**
- * Reads what a path held at some point in the past, from the earlier values of an entry.
+ * Reads what a path held at some point in the past, from the earlier values in its entry of a change record.
  *
- *     entry   marks A3, earlier: "paid" since A2, and "new" since A1
- *
- *     after A2   "paid"
- *     after A1   "new"
+ * For example, three successive writes with the dots A1, A2 and A3 have set a path to "new", "paid" and "sent". The
+ * entry names A3 as the last change, and keeps two earlier values: "paid" since A2, and "new" since A1. So for a clock
+ * that has seen only A1, the path held "new", and for one that has seen A2 but not A3, it held "paid".
  *
  * A sealed value needs the help of another version (record/sealing.ts): either that version still has the value, which
  * the digest recognises, or it has replaced the value too, and holds a second share.
@@ -31,7 +30,11 @@ import { linesOf } from "../record/contents.js";
  */
 export type Old = Held | "other" | "open" | undefined;
 
-/** Limits the size of a reconstructed text. A faulty record could otherwise repeat lines until memory runs out. */
+/**
+ * A change record stores an earlier text partly as instructions to copy lines from the text that replaced it. When the
+ * earlier text is reconstructed, the copied lines may add up to about this many times the length of that newer text. A
+ * faulty record could otherwise repeat lines until memory runs out.
+ */
 const GROWTH_MAX = 16;
 
 /**

@@ -50,9 +50,10 @@ export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathE
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
   const stamp = Math.max(...cursors.map((at) => at.stamp));
-  // An entry's `removals` are the writes that may have removed paths below it. Any write that has changed an object or
-  // a list may have removed something inside, so `removals` then equals `marks`. A number or a string has no paths
-  // below it, so it keeps only the `removals` that the sides already have.
+  // An entry's `removals` are the writes that may have removed paths below it. This one entry replaces all that the
+  // sides had for the value and its parts, so it no longer says which write did what. For an object or a list, any of
+  // the writes in `marks` may therefore have removed something. A number or a string has no paths below it, so it keeps
+  // only the `removals` that the sides already have.
   const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
   const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
   const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
@@ -84,11 +85,12 @@ export function joinParts(
 
   /**
    * Returns the sides for the field or element called `token`, whose value is equal in all versions, so that their
-   * record entries can be merged. `token` may be only a digest of the name, so the value is not looked up, and `{}`
-   * stands in for it.
+   * record entries can be merged. `token` may be only a digest of the name, so the real value is not looked up, and
+   * `{}` stands in for it.
    *
-   * An object is the cautious choice. For an object, `Cursor.marks` also includes the writes that may have removed
-   * something inside it, and extra marks never hide a change.
+   * The stand-in's type matters, because `joinEqual` takes one side's entries alone if that side has seen the
+   * `Cursor.marks` of all sides. For an object, those marks also include any write that may have removed one of its
+   * fields. So assuming an object can only make that test stricter, and never hides a change.
    */
   function below(token: string): Joined[] {
     const nodes = sides.map(({ at }) => at.node?.children?.get(token));
@@ -151,9 +153,10 @@ function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  // An entry is exact if its writes are known to have changed the path. If one side has resolved a conflict by keeping
-  // an object, and another has edited inside that object, the merged entry must stay exact. Otherwise it would no
-  // longer prove to later merges that the resolution took place.
+  // The merged entry is normally exact only if each side has an exact entry of its own for this path. But suppose that
+  // one side has resolved a conflict by keeping an object, and another has only edited a field inside it, and so
+  // inherits the object's entry from further up. The merged entry must stay exact then. Later merges recognize a
+  // resolution only in an exact entry (`isDecision`), because the writes in an upper bound may have changed nothing.
   const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
   return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
 }

@@ -70,12 +70,14 @@ export function withoutDecided(
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
   const decided = new Set<Side>();
   /**
-   * The sides that were dropped because another write carries the same conflicting values.
+   * The sides that were dropped from the merge because another write carries the same conflicting values.
    *
    * Suppose that Ada and Bob have both read a conflict between x and y, and each has stored both values again as two
-   * versions. Each of these versions has seen both values, so any of Ada's can replace any of Bob's, and the reverse.
-   * If Ada's x replaced Bob's y, and Bob's x replaced Ada's y, then y would be lost. So once a side is in this list,
-   * the other versions of its write must not replace any side.
+   * versions. Each of the four versions has seen both values, so any of Ada's is a reason to drop any of Bob's, and the
+   * reverse. If Bob's y were dropped because of Ada's x, and Ada's y because of Bob's x, then y would be lost.
+   *
+   * So only one of the two writes may give way. Once one of Bob's versions is in this list, his other versions no
+   * longer cause any side to be dropped.
    */
   const yielded: Side[] = [];
   for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
@@ -97,11 +99,13 @@ export function withoutDecided(
  * For a path that was in conflict before the latest writes: drops each side that holds one of the conflicting values,
  * if another side has seen that value, and has resolved the conflict or stored the value again.
  *
- * Unlike {@link withoutDecided}, this also handles a value that was edited while its conflict was open. Such a value is
- * identified by the write that first set it, so a side that has seen only the unedited value has dealt with it too. But
- * the edit must not be lost, so the edited side stays if the remaining sides lack its edit.
+ * Unlike {@link withoutDecided}, this also handles a value that was edited while its conflict was open. For such a
+ * side, it is enough that the other side has seen the value before the edit. But if the edit can be merged, as in an
+ * object, a list, a text or a counter, it must not be lost. The edited side is then dropped only if the remaining sides
+ * have seen the edit too.
  *
- * Each of `groups` has sides that will be merged with each other, and so are dropped together or not at all.
+ * Each of `groups` has sides that a later step merges into one value, such as concurrent edits of the same conflicting
+ * value. They are dropped together or not at all.
  */
 export function withoutReplaced(sides: readonly Side[], groups: readonly (readonly Side[])[]): readonly Side[] {
   const originOf = ({ at }: Side): Marks | undefined =>
@@ -186,10 +190,12 @@ export class Judge {
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
-    // `old` is "open" if the path was in conflict in the common ancestor. It is "other" if only a digest of the
-    // ancestor's value is known, and that matches no present value. In both cases `side` has changed the path. The
-    // order of a list is an exception: its value is the list of IDs, whose digest also differs if an element was only
-    // added, and nothing was moved.
+    // The ancestor's value is not known here, but two cases still show that `side` has changed the path. Either the
+    // path was in conflict in the ancestor (`old` is "open"), or the ancestor's digest matches no version's present
+    // value ("other").
+    //
+    // The second case proves nothing for the order of a list. Its value is the list of IDs, whose digest also differs
+    // if an element was only added, and nothing was moved. The result is then undefined, for "not known".
     return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
 }

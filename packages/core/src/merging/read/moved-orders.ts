@@ -125,10 +125,13 @@ function compare(places: readonly Place[]): void {
     if (places.some((other) => other.isCarried || !hasSeen(other, place.marks)))
       place.label += ` ${place.marks.map(formatDot).join()}`;
   }
-  // Normally, a side that has seen an element's position, and has the element elsewhere, has moved it. But a write that
-  // leaves a conflict about a list's order open stores one version for each conflicting order (`isCarried`). Each of
-  // those versions has seen the positions in the other orders, without having moved anything. So they do not replace
-  // each other's positions.
+  // `later` and `place` are where two sides have the same element in a list. Normally, if the side of `later` has seen
+  // the write that put the element at `place`, and has the element elsewhere, it has moved the element, and `place` is
+  // out of date.
+  //
+  // But a write that leaves a conflict about a list's order open stores one version for each conflicting order
+  // (`isCarried`). Each of those versions has seen the writes behind the other orders, without having moved anything.
+  // So none of them makes another's place out of date.
   const replaces = (later: Place, place: Place): boolean =>
     later.label !== place.label &&
     hasSeen(later, place.marks) &&
@@ -159,19 +162,21 @@ function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (ke
 }
 
 /**
- * Takes the positions that the sides give to one list element, and returns those that the merged list may use, the
- * newest move last. If the returned positions differ, the list's order is in conflict.
+ * Takes the places that the sides give to one element in a list, and returns those that the merged list may use, the
+ * newest move last. If the returned places differ, the list's order is in conflict.
  *
- * A position is dropped if another side has seen it, and has then moved the element elsewhere (`isLeft`). A mere swap
- * with a neighbor loses against any other move, because its writer may have meant to move the neighbor.
+ * A place is dropped if another side has seen it, and has then moved the element elsewhere (`isLeft`). A place that
+ * comes from swapping two neighbors loses against any longer move. A writer who turns `a b` into `b a` may have moved
+ * either element, so it is not certain that this one was meant.
  */
 function contendersAmong(places: readonly Place[]): Place[] {
   const standing = places.filter(({ isLeft }) => !isLeft).sort((a, b) => a.side.at.stamp - b.side.at.stamp);
   const isCertain = ({ label, move, isCarried }: Place): boolean =>
     standing.some((other) => other.label !== label && (isCarried || !hasSeen(other, move?.changed ?? NO_MARKS)));
   const labels = standing.filter(isCertain).map(({ label }) => label);
-  // No side is known to have moved this element: the writers have only added it, or swapped it with a neighbor. It then
-  // stays where the oldest version has it.
+  // No side has certainly moved this list element away from where another side has it. If the sides differ at all,
+  // several writers have each added the element, or one has swapped it with a neighbor, which may have been a move of
+  // that neighbor. So take its place from the oldest version whose place for it is not out of date.
   if (labels.length === 0) labels.push((places.find(({ isLeft }) => !isLeft) as Place).label);
   return standing.filter(({ label }) => labels.includes(label));
 }
