@@ -123,7 +123,7 @@ describe("a read whose coordinator's copy changes while the other owners are ask
     storage.flushMs = 30;
     storage.full = true;
     replace(b, "new");
-    const release = holdBack(cluster, a, ["digests-said"]);
+    const release = holdBack(cluster, a, ["digests-said", "digested"]);
     const read = begun<Outcome<Got>>(cluster, (done) => cluster.beginGet(a, "k", done));
     cluster.timeline.run(40);
     release();

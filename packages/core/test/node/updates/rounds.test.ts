@@ -80,7 +80,7 @@ it.each<[string, Partial<PutCommand>]>([
 
 it("a write of a document waits for the permit of a member that has become an owner while it was reading", () => {
   const { cluster, all, a, b, c, d, partition, own } = withDocument(4);
-  const releaseRead = holdBack(cluster, a, ["digests-said"]);
+  const releaseRead = holdBack(cluster, a, ["digests-said", "digested"]);
   const releasePermit = holdBack(cluster, d, ["ask-permit"]);
   const patch = begun<Outcome<PutDone>>(cluster, (done) => cluster.begin(a, "k", ONE_MORE, done, DOCUMENT_PATCH));
   cluster.timeline.run(5);
@@ -107,7 +107,7 @@ it("a first attempt of a patch that arrives again undoes no later patch", () => 
 it("a patch takes no effect if its bucket has become consistent while it was reading", () => {
   const { cluster, a } = scene();
   const text = '{"title":"a"}';
-  const release = holdBack(cluster, a, ["digests-said"]);
+  const release = holdBack(cluster, a, ["digests-said", "digested"]);
   const patch = begun<Outcome<PutDone>>(cluster, (done) => beginPatch(cluster, a, text, done));
   cluster.timeline.run(5);
   valueOf(
