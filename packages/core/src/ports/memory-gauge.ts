@@ -14,6 +14,8 @@ export interface MemoryGauge {
    * requests.
    */
   hasRoomFor(bytes: number): boolean;
+  /** Reports that no client request is running, so that no memory needs to be reserved for those admitted so far. */
+  releaseReserved(): void;
 }
 
 /** A node's measurement of its actual memory use (I1572). */

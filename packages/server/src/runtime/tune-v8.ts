@@ -31,10 +31,20 @@ export function tuneV8(budgetBytes: number): void {
     if (!given.includes(flag.replace(/^--(no-)?|=.*/g, ""))) setFlagsFromString(flag);
 }
 
-let collect: (() => void) | undefined;
+/**
+ * After an ordinary collection, Node.js 24 keeps the heap's empty pages for itself, up to 100 MiB of them. This kind of
+ * collection returns them to the system. Node.js 20 returns them anyway, and takes these options for a minor collection.
+ */
+const RETURNING_PAGES = { type: "major", execution: "sync", flavor: "last-resort" } as const;
 
-/** Runs a full collection. In an embedded node it does nothing, unless the program was started with `--expose-gc`. */
-export function collectGarbage(): void {
+let collect: ((options?: typeof RETURNING_PAGES) => void) | undefined;
+
+/**
+ * Runs a full collection. A thorough one takes longer, and also returns the heap's empty pages to the system. In an
+ * embedded node it does nothing, unless the program was started with `--expose-gc`.
+ */
+export function collectGarbage(isThorough: boolean): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;
   collect?.();
+  if (isThorough) collect?.(RETURNING_PAGES);
 }

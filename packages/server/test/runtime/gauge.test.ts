@@ -17,7 +17,7 @@ function gaugeAt(limitMiB: number) {
     },
     workers: { residentBytes: () => node.workersMiB * MIB, endIdle: does("idle workers"), endAll: does("workers") },
     emptyCaches: does("caches"),
-    collectGarbage: does("garbage"),
+    collectGarbage: (isThorough) => does(isThorough ? "garbage and pages" : "garbage")(),
   });
   /** Measures after so much time, with so much in use by the node and its workers. */
   const later = (ms: number, totalMiB: number): void => {
@@ -30,8 +30,8 @@ function gaugeAt(limitMiB: number) {
 it.each([
   [300, []],
   [370, ["garbage"]],
-  [420, ["idle workers", "caches", "garbage"]],
-  [500, ["idle workers", "caches", "garbage", "workers"]],
+  [420, ["idle workers", "caches", "garbage and pages"]],
+  [500, ["idle workers", "caches", "garbage and pages", "workers"]],
 ])("with %i of 512 MiB in use, it frees %j", (totalMiB, steps) => {
   const { node, later } = gaugeAt(512);
   later(500, totalMiB);
@@ -60,6 +60,18 @@ it("near the limit, counts the requests that it has just admitted", () => {
   expect(Array.from({ length: 20 }, () => gauge.admits(MIB)).filter(Boolean)).toHaveLength(5);
   later(500, 420);
   expect(gauge.admits(MIB)).toBe(true);
+});
+
+it("near the limit, admits requests that follow each other until they really use up the memory", () => {
+  const { gauge, node, later } = gaugeAt(512);
+  later(500, 420);
+  const admitsAlone = (): boolean => {
+    gauge.releaseReserved();
+    return gauge.admits(MIB / 2);
+  };
+  expect(Array.from({ length: 100 }, admitsAlone)).not.toContain(false);
+  node.residentMiB += 30;
+  expect(admitsAlone()).toBe(false);
 });
 
 it("memory that the allocator has kept is no shortage, and has room for buffers", () => {

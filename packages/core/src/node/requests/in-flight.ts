@@ -50,10 +50,14 @@ export class InFlight {
   #lateChecks = 0;
   #isChecking = false;
 
-  /** `max` is the upper bound for the requests that are running or waiting, taken together. */
+  /**
+   * `max` is the upper bound for the requests that are running or waiting, taken together. `onIdle` is called when the
+   * last running request ends, before its response is sent.
+   */
   constructor(
     readonly max: number,
     readonly clock: Clock,
+    private readonly onIdle?: () => void,
   ) {
     this.#limit = Math.min(limits.requestsInFlightMin, max);
   }
@@ -84,6 +88,7 @@ export class InFlight {
       assert(!isAnswered, "a request is answered once");
       isAnswered = true;
       this.#count--;
+      if (this.#count === 0) this.onIdle?.();
       reply(outcome);
       if (this.#waiting.size > 0) this.#admit();
     };

@@ -71,7 +71,8 @@ export class Intake {
 
   constructor(options: IntakeOptions) {
     this.#options = options;
-    this.#inFlight = new InFlight(options.settings.requestsInFlightMax, options.clock);
+    const { requestsInFlightMax, memoryGauge } = options.settings;
+    this.#inFlight = new InFlight(requestsInFlightMax, options.clock, () => memoryGauge?.releaseReserved());
     this.#onOver = (request) => options.requestLog.over(request);
     this.#lists = new PageTurns(options.clock, (running) => running < limits.pagesAtOnceMax);
     this.#valueReads = new PageTurns(

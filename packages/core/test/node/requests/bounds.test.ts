@@ -29,6 +29,14 @@ describe("requests in flight", () => {
     expect(gate.count).toBe(0);
   });
 
+  it("report that none is running before the last one is answered", () => {
+    const events: string[] = [];
+    const gate = new InFlight(2, clock, () => events.push("idle"));
+    const answers = ["first", "second"].map((name) => gate.enter(() => events.push(name)));
+    for (const answer of answers) answer?.(ok(1));
+    expect(events).toEqual(["first", "idle", "second"]);
+  });
+
   it("wait their turn above the limit, and are refused if it does not come soon", () => {
     const gate = new InFlight(4_000, clock);
     const running: (() => void)[] = [];

@@ -21,7 +21,7 @@ const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3 } as const;
 /** Parsed, copied and sent to the replicas, a request takes about so many times its size. Two thirds of it are buffers. */
 const COST = { times: 6, buffers: 2 / 3 } as const;
 /** After this time, the measurement is taken to include the cost of an admitted request. */
-const PROMISED_MS = 250;
+const RESERVED_MS = 250;
 /** The time between measurements while no large request comes, and for `BUSY_MS` after one. */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
@@ -39,7 +39,7 @@ export interface GaugeOptions {
   readonly ownMemory: () => OwnMemory;
   readonly workers: { residentBytes(): number; endIdle(): void; endAll(): void };
   readonly emptyCaches: () => void;
-  readonly collectGarbage: () => void;
+  readonly collectGarbage: (isThorough: boolean) => void;
 }
 
 interface Reading extends OwnMemory {
@@ -58,9 +58,9 @@ export class Gauge implements MemoryGauge {
   #lowest = { totalBytes: 0, bufferBytes: 0 };
   /** The size of the requests since the last reading. */
   #unmeasuredBytes = 0;
-  /** The cost of the requests that were admitted near the limit since `#promisedAtMs`. */
-  #promisedBytes = 0;
-  #promisedAtMs = -Infinity;
+  /** The cost of the requests that were admitted near the limit since `#reservedAtMs`. */
+  #reservedBytes = 0;
+  #reservedAtMs = -Infinity;
   #freedAtMs = -Infinity;
   #askedAtMs = -Infinity;
   #refusedAtMs = -Infinity;
@@ -96,22 +96,32 @@ export class Gauge implements MemoryGauge {
     const nowMs = (this.#askedAtMs = this.#options.clock.monotonicMs());
     if (this.#unmeasuredBytes >= MIB || nowMs - this.#now.atMs >= LOOK_MS.busy) this.#measure();
     this.#unmeasuredBytes += bytes;
-    if (nowMs - this.#promisedAtMs >= PROMISED_MS) {
-      this.#promisedBytes = 0;
-      this.#promisedAtMs = nowMs;
+    if (nowMs - this.#reservedAtMs >= RESERVED_MS) {
+      this.#reservedBytes = 0;
+      this.#reservedAtMs = nowMs;
     }
     const fits = (): boolean => {
-      const costBytes = this.#promisedBytes + bytes * COST.times;
+      const costBytes = this.#reservedBytes + bytes * COST.times;
       return this.hasRoomFor(costBytes - Math.min(this.#now.reusableBytes, costBytes * COST.buffers));
     };
     if (!fits() && nowMs - this.#freedAtMs >= FREE_AGAIN_MS) this.#free(true);
     if (!fits()) return this.#refuse(nowMs);
-    if (this.#isBeyond(LEFT.near)) this.#promisedBytes += bytes * COST.times;
+    if (this.#isBeyond(LEFT.near)) this.#reservedBytes += bytes * COST.times;
     return true;
   }
 
   hasRoomFor(bytes: number): boolean {
     return !this.#isBeyond(LEFT.refuse, bytes);
+  }
+
+  /**
+   * Without this, a client that sends large requests one after the other would be refused for the memory of those that
+   * have ended. What they have left behind shows in the next measurement, which is therefore due at once.
+   */
+  releaseReserved(): void {
+    if (this.#reservedBytes === 0) return;
+    this.#reservedBytes = 0;
+    this.#unmeasuredBytes = Infinity;
   }
 
   report(): RealMemory {
@@ -156,14 +166,14 @@ export class Gauge implements MemoryGauge {
     if (leftBytes < this.#marginBytes * LEFT.endWorkers) this.#options.workers.endAll();
   }
 
-  /** `isAll`: also what takes time to get back. */
+  /** With `isAll`, it also frees what takes time to rebuild: idle workers, caches, and the heap's empty pages. */
   #free(isAll: boolean): void {
     const { workers, emptyCaches, collectGarbage } = this.#options;
     if (isAll) {
       workers.endIdle();
       emptyCaches();
     }
-    collectGarbage();
+    collectGarbage(isAll);
     const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
     this.#lowest = { totalBytes, bufferBytes };
     this.#freedAtMs = atMs;
