@@ -112,6 +112,7 @@ interface Ping {
 }
 
 export class Promptness {
+  /** Whether the peer responds far later than other peers right now. */
   isLate = false;
   /**
    * Whether this process has judged the peer slow itself, as opposed to the peer reporting that others find it slow.

@@ -198,8 +198,9 @@ export class GetAccumulator<S> {
       if (answer.kind === "unreachable" || this.#fallbacks.has(member)) continue;
       const isComplete = silent.every((other) => other === member);
       const isSame = answer.kind !== "absent" && answer.digest === digest;
-      // A member that doesn't know whether its record is complete gets a repair even if its state equals the merged
-      // one. The repair then confirms to it that the record is complete.
+      // A member that has answered "don't know" may have missed writes of this key, so its answers do not count toward
+      // R. If all other owners that were asked have given an answer that counts, the merged state lacks none of those
+      // writes. The member then gets a repair even if its state is the same, which tells it that it has missed nothing.
       if (!isSame || (answer.kind === "unknown" && isComplete)) targets.push({ member, isComplete });
     }
     return { state, targets };

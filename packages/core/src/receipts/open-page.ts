@@ -76,7 +76,7 @@ export class OpenPage {
 
   constructor(readonly partition: number) {}
 
-  /** The size of the partition's receipts that are on disk, but not in a page yet. */
+  /** The size of the partition's receipts that are on disk in slots (small records of their own), and not in a page yet. */
   get bytes(): number {
     return this.#entries.length;
   }

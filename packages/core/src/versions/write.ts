@@ -106,8 +106,8 @@ export function lifetimeAfterMerge(
  * its context covers.
  *
  * The caller must first search for an earlier attempt of the write (`earlierAttempt`), and use that attempt's dot if it
- * finds one. Applying the write again would create a duplicate version, which stays until the first attempt's version
- * is replaced.
+ * finds one. If `state` itself has the receipt of such an attempt, calling this function is a bug, and fails an
+ * assertion. If only the journal has it, the write gets a duplicate version.
  */
 export function write(state: KeyState, request: WriteRequest): WriteResult {
   const { context, mode, instance, touch } = request;

@@ -15,7 +15,8 @@ export interface HttpEdit {
    * Set for an update of a document over HTTP. The client library tells the key's owner whether an earlier attempt may
    * still take effect, but an HTTP caller cannot, so the owner must find that out from the other owners. `first` means
    * that the HTTP caller says this is its first attempt. `unknown` means that the caller does not count its attempts,
-   * so this one may be a retry.
+   * so this one may be a retry. In both cases, the owner asks the other owners if the update has an idempotency key:
+   * they remember the question, and so can tell a later retry that an attempt has begun.
    */
   readonly attempt: "first" | "unknown" | undefined;
 }

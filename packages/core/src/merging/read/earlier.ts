@@ -64,7 +64,10 @@ export function carriedAncestor(path: MergePath, carried: readonly Carried[]): H
   return undefined;
 }
 
-/** Decodes one earlier value. `next` is the value that replaced it, from which a text copies its unchanged lines. */
+/**
+ * Decodes one earlier value. `next` is the value that replaced it. It is needed for a text, which is stored as the lines
+ * in which it differs from `next`.
+ */
 function decodeEarlier(path: MergePath, { kept, since }: Earlier, next: Json | undefined): Old {
   if (kept.kind === "absent") return { value: undefined };
   if (kept.kind === "open") return "open";

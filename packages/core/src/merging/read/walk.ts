@@ -153,8 +153,8 @@ export class Walk {
    * Step 2 of merging a path. Objects, sets and lists with ids are merged member by member, or element by element.
    *
    * This step is normally skipped if a side is a carried conflicting value, one that a write has stored again to keep
-   * its conflict open. That write had read the other conflicting values, so any member that only they have would seem
-   * to have been removed by it.
+   * its conflict open. That write had read the other conflicting values. A merge by parts would therefore conclude
+   * that the write has removed every field or element that the carried value lacks.
    *
    * Carried values are merged all the same if the path has the merge rule `set`, or a rule that names its elements' ID
    * field, such as `{ by: "sku" }`. An operator may have added the rule after two lists came into conflict, and merging

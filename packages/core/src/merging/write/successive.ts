@@ -40,9 +40,9 @@ export type SavedValues = readonly [read: Json | undefined, earlier: Json | unde
 type Finding = "added" | "undone" | "continued" | "repeated" | "advanced" | "rivals";
 
 /**
- * Compares two puts that have the context of the same read, for one list element or line: how many more copies of it
- * the earlier put (`first`) and the later put (`second`) have than the value that was read. A negative number means
- * that it was removed.
+ * What two puts, which were both based on the same read, did to one list element or line. `first` is how many copies of
+ * it the earlier put has added to the value that was read, and `second` how many the later put has added. A negative
+ * number means that copies were removed.
  */
 interface Change {
   readonly key: string;

@@ -69,7 +69,7 @@ export interface PutOrder {
    * Only functions that ask for less than a quorum set this, such as the writes of an eventually consistent DynamoDB table.
    */
   readonly isOneEnough?: boolean;
-  /** Called when the driver finishes, with whether every owner has confirmed the state itself. */
+  /** Called when the driver finishes, with whether every owner has the state on its own disk, and not only at a fallback. */
   readonly onSpread?: ((isOnAllOwners: boolean) => void) | undefined;
 }
 

@@ -3,7 +3,8 @@
  * The attempt that takes effect leaves a receipt with that id and its dot: first in the key's state, and later in the journal.
  *
  * A retry that finds such a receipt creates no second version. It *adopts* the first attempt's version instead, and replicates
- * the key's state again, because the first attempt may have reached fewer than W disks.
+ * the key's state again, because the first attempt may have reached fewer than W disks. A receipt counts only if that state
+ * covers its dot, because otherwise there is no version to adopt.
  *
  * A retry that finds none creates a version with a dot of its own, even if it could not ask enough owners to be sure: the
  * store must stay writable. If the first attempt surfaces later, the put has two dots. That does no harm, because both versions

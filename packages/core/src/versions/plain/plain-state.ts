@@ -193,8 +193,8 @@ export class PlainState {
 
   /**
    * Whether this state can simply overwrite the stored state `held`, because merging the two would give exactly this
-   * state, both with siblings and with last-write-wins. That is so if this state's vector covers that of `held`, and
-   * this state's version is unknown to `held` and has a newer timestamp.
+   * state, whether the bucket keeps siblings or uses last-write-wins. That is so if this state's vector covers that of
+   * `held`, and this state's version is unknown to `held` and has a newer timestamp.
    */
   replaces(held: PlainState): boolean {
     const isNewer = this.stamp > held.stamp && this.#valueStamp >= held.#valueStamp;
@@ -231,6 +231,7 @@ export class PlainState {
       into.uvarint(expiresAtMs);
     } else if (isExtended) into.u8(0);
     const at = into.length - start;
+    // The write's dot is this instance's next counter, `n`. The new version vector includes it.
     this.#vector.writeNext(into, place, instance, lifetime);
     const end = into.length - start;
     const n = isKnown ? this.#vector.counterAt(place) + 1 : 1;
