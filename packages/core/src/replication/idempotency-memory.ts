@@ -14,9 +14,8 @@ interface Use {
   /** The number of requests with this idempotency key that have no response yet. */
   inFlight: number;
   /**
-   * A `Use` describes one remembered idempotency key. This says whether a request with that key has ended without
-   * ruling out that its write was started, as after a timeout. If none has, the key is forgotten when its last request
-   * ends.
+   * Whether a finished request with this idempotency key may have started its write, as after a timeout. If none may
+   * have, the key is forgotten when its last request ends.
    */
   begun: boolean;
 }

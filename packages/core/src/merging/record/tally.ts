@@ -186,7 +186,7 @@ export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
 
 /**
  * Whether a write has overwritten `counter` after it had seen increments that `other` still counts. Overwriting a
- * counter empties its running totals, but its vector clock still covers the old increments. So the sign is a total in
+ * counter empties its running totals, but its vector clock still covers the old increments. So the evidence is a total in
  * `other` that `counter` lacks, although `counter` has seen at least the first increment in that total.
  */
 export function hasDiscarded(counter: Counter, other: Counter): boolean {

@@ -3,7 +3,10 @@ import { STRING_OR_NUMBER, nestingProblem } from "../../base/json-text.js";
 import { sharedLimits } from "../../base/limits.js";
 import { JsonNumber, canonicalNumber, numberOf } from "./decimal.js";
 
-/** What `JSON.parse` returns, but with a {@link JsonNumber} for each number that JavaScript would write differently. */
+/**
+ * What `JSON.parse` returns, except for numbers whose digits would change if they were parsed and printed again, such as
+ * `1.50` or `9007199254740993`. Each of those is a {@link JsonNumber}, which keeps the original text.
+ */
 export type Json = null | boolean | number | string | JsonNumber | readonly Json[] | JsonObject;
 export interface JsonObject {
   readonly [name: string]: Json;

@@ -355,7 +355,10 @@ export class PutDriver<T> implements StoreListener {
     if (this.#isOwnCopyUncounted && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
   }
 
-  /** The member has rejected the call's epoch, and this node has a newer one now. If it is still an owner, it gets the state again. */
+  /**
+   * A member has rejected the write because it was sent with an outdated epoch, and this node has since learned the newer
+   * assignment. If that member is still an owner, it is sent the state again.
+   */
   #onEpochRejected(name: string): void {
     this.#sentTo = this.#sentTo.filter((owner) => owner !== name);
     if (this.#hasResponded || !this.#followAssignment()) return this.#onReply(name, "refused");

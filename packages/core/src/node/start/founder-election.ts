@@ -9,8 +9,9 @@ import type { Address } from "../../ports/network.js";
 import type { Waiting } from "../../wire/messages.js";
 
 /**
- * How long another node's response is valid, counted from when the request was sent. After that, the other node may
- * have been restarted with different seeds.
+ * Before a node bootstraps a cluster, each other seed must confirm that it is waiting with the same list of seeds. This
+ * is how long such a confirmation counts, from when it was asked for. After that, the seed may have been restarted with
+ * another list, and may bootstrap a second cluster.
  */
 const FRESH_MS = 5_000;
 /**
