@@ -99,3 +99,12 @@ it.each<[string, Partial<PutCommand>]>([
   const { siblings } = cluster.stateOf(cluster.get("n1", "k"));
   expect([mergeVersions(siblings, {}, testPrimitives).value, worker.runs]).toEqual([{ a: 200, b: 1 }, 201]);
 });
+
+it("a put keeps the change record that its client has sent, also on a node that has a worker", () => {
+  const { cluster, put } = setUp("available", 3);
+  const { context } = valueOf(put('{"n":0}', { ...JSON_TYPE, w: "all" }));
+  // The second put becomes a sibling of the first, and so does not take the fast path.
+  const records = [Uint8Array.of(1), Uint8Array.of(2)];
+  for (const changes of records) valueOf(put('{"n":1}', { ...JSON_TYPE, context, changes }));
+  expect(cluster.stateOf(cluster.get("n1", "k")).siblings.map(({ changes }) => changes)).toEqual(records);
+});

@@ -39,8 +39,14 @@ describe("a write is refused, and not applied without its condition", () => {
       { ...AS_PATCH, ifAbsent: true },
       { deletes: true, ifAbsent: true },
       { document: { action: "update" }, ifAbsent: true },
+      { document: { action: "put", initial: Uint8Array.of(0x30) } },
     ]);
     expect(codes).toEqual(new Set(["bad-parameter"]));
+  });
+
+  it("with a reason by which a client can tell that the bucket has no versions", () => {
+    const { cluster, a } = scene(1);
+    expect(cluster.put(a, "k", "v", { ifMatch: VERSION })).toMatchObject({ failure: { reason: "needs-versions" } });
   });
 
   it("by a consistent bucket, if it has a context or asks for a merge", () => {

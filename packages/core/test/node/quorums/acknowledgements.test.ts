@@ -1,6 +1,7 @@
 /** A write is acknowledged only when enough of its present owners have it on disk, and is started by one owner only (I59, I312). */
 import { describe, expect, it } from "vitest";
 import { fail, ok, type Outcome } from "../../../src/base/failure.js";
+import { limits } from "../../../src/base/limits.js";
 import type { VersionsFunction } from "../../../src/merging/write/versions-function.js";
 import type { Ran } from "../../../src/node/api/functions.js";
 import type { PutCommand, PutDone } from "../../../src/wire/messages.js";
@@ -97,26 +98,28 @@ it("no fallback gets a state unless the coordinator has noted that on disk, or t
   expect([cluster.put(a, "k", "v").ok, own(d)]).toEqual([false, []]);
 });
 
-describe("a function at the only owner that is up", () => {
-  const write: VersionsFunction<"one-replica" | "quorum"> = {
-    name: "write",
-    weightOf: () => 0,
-    needs: (need) => need,
-    run: () => ok({ versions: [{ value: Uint8Array.of(1) }] }),
-    write: () => {},
-    read: () => "quorum",
-  };
+const write: VersionsFunction<"one-replica" | "quorum"> = {
+  name: "write",
+  weightOf: () => 0,
+  needs: (need) => need,
+  run: () => ok({ versions: [{ value: Uint8Array.of(1) }] }),
+  write: () => {},
+  read: () => "quorum",
+};
 
+function beginFunction(cluster: TestCluster, argument: "one-replica" | "quorum") {
+  const node = cluster.node("n1");
+  const request = node.request(cluster.id("b", "k"), { via: "node", timeoutMs: 5_000 });
+  return begun<Outcome<Ran>>(cluster, (done) =>
+    node.functions.run(request, { function: write, argument }, undefined, done),
+  );
+}
+
+describe("a function at the only owner that is up", () => {
   function alone() {
     const cluster = TestCluster.of(3, 1, {}, { functions: [write] });
     for (const name of ["n2", "n3"]) cluster.kill(name);
-    const node = cluster.node("n1");
-    const begin = (argument: "one-replica" | "quorum") => {
-      const request = node.request(cluster.id("b", "k"), { via: "node", timeoutMs: 5_000 });
-      return begun<Outcome<Ran>>(cluster, (done) =>
-        node.functions.run(request, { function: write, argument }, undefined, done),
-      );
-    };
+    const begin = (argument: "one-replica" | "quorum") => beginFunction(cluster, argument);
     return { storage: cluster.member("n1").storage, begin };
   }
 
@@ -132,6 +135,14 @@ describe("a function at the only owner that is up", () => {
     const calls = (["one-replica", "one-replica", "quorum"] as const).map(begin);
     expect(calls.map((outcome) => outcome().ok)).toEqual([true, true, false]);
   });
+});
+
+it("a function for which one copy will do succeeds although the other owners read, and never confirm its write", () => {
+  const cluster = TestCluster.of(3, 1, {}, { functions: [write] });
+  for (const name of ["n2", "n3"]) holdBack(cluster, name, ["store", "stores"]);
+  const begunAtMs = cluster.timeline.nowMs;
+  expect(beginFunction(cluster, "one-replica")().ok).toBe(true);
+  expect(cluster.timeline.nowMs - begunAtMs).toBeLessThan(2 * limits.quorumWaitMs);
 });
 
 describe("a forwarded write whose owner may have started it", () => {

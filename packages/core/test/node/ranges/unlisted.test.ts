@@ -73,3 +73,13 @@ test("I564: an expired item that is written again while a reader passes it stays
     expect([listed, sorts(shelf, "n1")]).toEqual([(afterMs + 5) / 10, expect.arrayContaining([`${afterMs}`])]);
   }
 });
+
+test("a read passes an item that is still listed, although its record is gone", () => {
+  const shelf = new Shelf("ordered", { members: 1 });
+  for (const sort of ["gone", "kept"]) shelf.write("n1", "k", sort, "v");
+  const { partition, hash, id } = shelf.keyOf("k", "gone");
+  const { storage } = shelf.cluster.member("n1");
+  shelf.cluster.wait((done) => storage.apply({ records: [{ partition, hash, key: id, value: undefined }] }, done));
+  expect(listedAt(shelf, "n1")).toBe(2);
+  expect(sorts(shelf, "n1")).toEqual(["kept"]);
+});

@@ -44,3 +44,12 @@ it("an actor that is created after a loss and after the confirmation is in force
   const mark = born(actors);
   expect(actors.inForce(mark)).toBe(mark);
 });
+
+it("actors that a loss of records has retired stay retired after a clean restart", () => {
+  const actors = unconfirmed();
+  const retired = born(actors);
+  actors.retireAll();
+  const later = born(actors);
+  const restarted = new Actors(1, 3, actors.closing(true).floor);
+  expect([retired, later].map((mark) => restarted.inForce(mark))).toEqual([undefined, later]);
+});

@@ -104,6 +104,25 @@ it("a first attempt of a patch that arrives again undoes no later patch", () => 
   expect(own(a)).toEqual(['{"n":0,"title":4}']);
 });
 
+it("the retry of a patch returns a context that covers all that its first attempt has replaced", () => {
+  const { cluster, a, b, own } = withDocument();
+  valueOf(cluster.put(b, "k", '{"n":0,"by":"b"}', { ...JSON_TYPE, w: "all" }));
+  const attempt = (maybeRetry: boolean) =>
+    valueOf(cluster.put(a, "k", ONE_MORE, { ...DOCUMENT_PATCH, w: "all", operation: { ...operation, maybeRetry } }));
+  const first = attempt(false);
+  expect(attempt(true).context).toEqual(first.context);
+  expect(own(a)).toEqual(['{"n":1,"by":"b"}']);
+});
+
+it("two owners that renew a document's expiry at the same time leave one version of it", () => {
+  const { cluster, a, b, without, shown } = withDocument();
+  const touch = (name: string) =>
+    valueOf(cluster.put(name, "k", "", { ...JSON_TYPE, document: { action: "touch", r: 1 }, w: 1, ttlSeconds: 600 }));
+  for (const name of [a, b]) without(name, () => touch(name));
+  const got = cluster.get(a, "k", { r: "all" });
+  expect([cluster.stateOf(got).siblings.length, shown(got)]).toEqual([2, ['{"n":0}']]);
+});
+
 it("a patch takes no effect if its bucket has become consistent while it was reading", () => {
   const { cluster, a } = scene();
   const text = '{"title":"a"}';
