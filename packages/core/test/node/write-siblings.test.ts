@@ -36,4 +36,7 @@ test("siblings are stored with their fields, all or none, and once", () => {
   expect(write(3n, { versions: [a, b], keepsOthers: true })).toBe("too-many-siblings");
   expect(write(4n, { versions: [a, { ...b, expiresAtMs: 0 }], keepsOthers: false })).toBe("bad-parameter");
   expect(state()).toEqual(written);
+  expect(write(5n, { versions: [{ ...a, ttlSeconds: 1 }, b], keepsOthers: false })).toBe("ok");
+  cluster.timeline.run(1_100);
+  expect(cluster.values(other, "k")).toEqual(["b"]);
 });

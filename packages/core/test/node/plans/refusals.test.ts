@@ -60,6 +60,15 @@ describe("a write is refused, and not applied without its condition", () => {
     expect(codes).toEqual(new Set(["bad-parameter"]));
   });
 
+  it("if it is a delete with an expiry time, or its expiry time is invalid", () => {
+    const { cluster, a, b } = scene();
+    const commands = [
+      cluster.putCommand("k", undefined, { expiresAtMs: 4_000_000_000_000 }),
+      cluster.putCommand("k", "v", { expiresAtMs: 0 }),
+    ];
+    for (const command of commands) expect(() => send(cluster, a, { ...command, hops: 1 }, b)).toThrow("invalid put");
+  });
+
   it("if its context belongs to another key", () => {
     expect(codesOf({}, (context) => [{ context }])).toEqual(new Set(["bad-context"]));
   });

@@ -7,6 +7,7 @@ import { STABLE, SWITCHING } from "../../../src/ring/assignment.js";
 import { placementOf } from "../../../src/ring/placement.js";
 import type { Got } from "../../../src/wire/messages.js";
 import type { Member } from "../cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 import { scene } from "../scenes.js";
 import { begun, holdBack, intercept, ownState, reassign, restartEmpty, store } from "../wiretap.js";
 
@@ -198,4 +199,15 @@ describe("when the store uses its memory again", () => {
     };
     expect([cluster.put(a, "k", "v", { operation }).ok, own(a)]).toEqual([true, ["v"]]);
   });
+});
+
+it("a read shows nothing from before its bucket's deletion, although an owner that has missed the deletion sends it", () => {
+  const { cluster, a, c, replace, shown, own } = scene();
+  replace(a, "old", { w: "all" });
+  holdBack(cluster, c, ["gossip", "facts-kept"]);
+  cluster.node(a).deleteBucket("b", () => {});
+  cluster.timeline.until(() => own(a).length === 0, 10_000, "the deletion", 100);
+  valueOf(cluster.put(a, "k", "new", { w: "all" }));
+  expect(own(c)).toEqual(["new", "old"]);
+  expect(shown(cluster.get(a, "k", { r: "all" }))).toEqual(["new"]);
 });

@@ -200,3 +200,11 @@ describe("a scan", () => {
     expect(shelf.read(["n1"], { prefix })).toEqual(shelf.rows);
   });
 });
+
+it("a list has a key although the only reachable owner of its live item lists another item, whose delete it has missed", () => {
+  const { shelf } = withItem("ordered");
+  const [a, b, c] = shelf.ownersOf("k") as [string, string, string];
+  shelf.without(b, () => shelf.write(a, "k", "t", "v"));
+  shelf.without(c, () => shelf.write(a, "k", "s", undefined));
+  shelf.without(a, () => expect(shelf.list([c], {})).toEqual(["k"]));
+});

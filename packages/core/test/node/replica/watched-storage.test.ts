@@ -55,6 +55,23 @@ describe("a watched store", () => {
     expect(storage.stalledMs).toBe(0);
   });
 
+  it("I945: stores nothing else until the record of the node's start is on disk", () => {
+    const slow = new SlowStorage((run) => run(), new Image());
+    const { storage } = watched(slow);
+    const heard: (StorageError | undefined)[] = [];
+    const write = () => storage.apply({ records: [{ ...KEY, value: Uint8Array.of(1) }] }, (error) => heard.push(error));
+    const flush = () => {
+      while (slow.ends.length > 0) slow.ends.shift()?.();
+    };
+    storage.recordStartLater({ meta: [{ name: "boot", value: Uint8Array.of(2) }] });
+    write();
+    expect([heard, storage.peek(KEY)]).toEqual([["full"], "absent"]);
+    flush();
+    write();
+    flush();
+    expect(heard).toEqual(["full", undefined]);
+  });
+
   it("reports a failed flush once, and none that fails after the store was closed", () => {
     const { storage } = watched(new FailedStorage((run) => run(), new Image()));
     const heard: string[] = [];

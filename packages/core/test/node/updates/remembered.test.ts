@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import type { Got, PutCommand } from "../../../src/wire/messages.js";
 import { TestCluster } from "../cluster.js";
+import { holdBack } from "../wiretap.js";
 
 const RETRY = { operation: { id: new Uint8Array(16), check: 2n ** 60n, maybeRetry: true } };
 const FIRST = { operation: { ...RETRY.operation, maybeRetry: false } };
@@ -81,6 +82,20 @@ test("a retry runs again only if the home cannot have taken it", () => {
   passedOver.cluster.kill(passedOver.home);
   passedOver.put(passedOver.second, "5");
   expect(passedOver.update(passedOver.second, RETRY)).toMatchObject({ said: "unconfirmed", shows: ["5"] });
+});
+
+test("a retry does not run again while an owner has not said whether it knows the first attempt", () => {
+  const { cluster, home, second, third, last, update } = written();
+  cluster.put(second, "k", "5", { context: last.context });
+  for (const name of [second, third]) holdBack(cluster, name, ["find-receipts"]);
+  expect(update(home, RETRY)).toMatchObject({ said: "unconfirmed", shows: ["5"] });
+});
+
+test("a retry that claims to remember a deleted value is not applied", () => {
+  const { cluster, home, last, update } = written();
+  cluster.put(home, "k", undefined, { context: last.context });
+  const context = cluster.contextOf(home, "k");
+  expect(update(home, { ...RETRY, context })).toMatchObject({ said: "unconfirmed", shows: [] });
 });
 
 test("no other write can claim a remembered value", () => {

@@ -7,7 +7,7 @@ import { ConfirmedStates } from "../../../src/node/updates/functions/confirmed-s
 import { encodeHttpEdit } from "../../../src/wire/http-edit.js";
 import type { Got, Message, PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { codeOf, valueOf } from "../consensus/register-cluster.js";
-import { beginPatch, ONE_MORE } from "../patching.js";
+import { beginPatch, merged, ONE_MORE } from "../patching.js";
 import { scene } from "../scenes.js";
 import { begun, holdBack, intercept, ownState, reassign, send } from "../wiretap.js";
 
@@ -280,4 +280,21 @@ it("I1331: a version drops the deduplication records of the state before it only
   states.spread(key, 7n, true);
   states.spread(key, 8n, false);
   expect([7n, 8n, undefined].map(drops)).toEqual([true, false, false]);
+});
+
+it("an increment that an owner outside the read quorum has applied a second time counts once, although the counter drops its record meanwhile", () => {
+  const { cluster, a, c, without } = withDocument();
+  const increment = (name: string, via = a, asked = {}) =>
+    begun<Outcome<PutDone>>(cluster, (done) => beginPatch(cluster, via, ONE_MORE, done, { name, ...asked }));
+  without(c, () => {
+    for (const via of [a, c]) valueOf(increment("twice", via, { w: 1, patch: { r: 1 } })());
+  });
+  cluster.timeline.run(2_000);
+  const release = holdBack(cluster, a, ["digests-said", "digested"], c);
+  for (let burst = 0; burst < 4; burst++)
+    for (const outcome of Array.from({ length: 250 }, (_, at) => increment(`${burst} ${at}`))) valueOf(outcome());
+  cluster.timeline.run(limits.receiptsPauseMs);
+  for (const name of ["before last", "last"]) valueOf(increment(name)());
+  release();
+  expect(merged(cluster)).toEqual({ n: 1_003 });
 });
