@@ -82,6 +82,17 @@ it("memory that the allocator has kept is no shortage, and has room for buffers"
   expect(gauge.report().isShort).toBe(false);
 });
 
+it.each([
+  [455, 140, 3],
+  [455, 20, 0],
+  [490, 200, 0],
+])("with %i MiB in use, of which the allocator has kept %i, it admits %i requests at once", (totalMiB, kept, count) => {
+  const { gauge, node, later } = gaugeAt(512);
+  node.reusableMiB = kept;
+  later(500, totalMiB);
+  expect(Array.from({ length: 20 }, () => gauge.admits(MIB)).filter(Boolean)).toHaveLength(count);
+});
+
 it("shows a shortage for a minute after the last refusal", () => {
   const { gauge, later } = gaugeAt(512);
   later(500, 470);

@@ -20,6 +20,8 @@ const LEFT = { collect: 1.3, near: 1, free: 0.7, refuse: 0.4, endWorkers: 0.15 }
 const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3 } as const;
 /** Parsed, copied and sent to the replicas, a request takes about so many times its size. Two thirds of it are buffers. */
 const COST = { times: 6, buffers: 2 / 3 } as const;
+/** The cost, in margins, that is admitted at once while only the allocator's kept memory puts the node near its limit. */
+const FEW_REQUESTS = 0.15;
 /** After this time, the measurement is taken to include the cost of an admitted request. */
 const RESERVED_MS = 250;
 /** The time between measurements while no large request comes, and for `BUSY_MS` after one. */
@@ -100,12 +102,9 @@ export class Gauge implements MemoryGauge {
       this.#reservedBytes = 0;
       this.#reservedAtMs = nowMs;
     }
-    const fits = (): boolean => {
-      const costBytes = this.#reservedBytes + bytes * COST.times;
-      return this.hasRoomFor(costBytes - Math.min(this.#now.reusableBytes, costBytes * COST.buffers));
-    };
-    if (!fits() && nowMs - this.#freedAtMs >= FREE_AGAIN_MS) this.#free(true);
-    if (!fits()) return this.#refuse(nowMs);
+    const costBytes = this.#reservedBytes + bytes * COST.times;
+    if (!this.#fits(costBytes) && nowMs - this.#freedAtMs >= FREE_AGAIN_MS) this.#free(true);
+    if (!this.#fits(costBytes)) return this.#refuse(nowMs);
     if (this.#isBeyond(LEFT.near)) this.#reservedBytes += bytes * COST.times;
     return true;
   }
@@ -127,6 +126,18 @@ export class Gauge implements MemoryGauge {
   report(): RealMemory {
     const { totalBytes, atMs } = this.#read();
     return { totalBytes, isShort: this.isNear || atMs - this.#refusedAtMs < SHOWN_MS, refusals: this.#refusals };
+  }
+
+  /**
+   * The allocator never returns what it has kept, so after a flood that alone can hold a node beyond the point of refusal.
+   * Such a node still admits a few requests at a time, until the point at which it would end its workers.
+   */
+  #fits(costBytes: number): boolean {
+    const { reusableBytes } = this.#now;
+    const newBytes = costBytes - Math.min(reusableBytes, costBytes * COST.buffers);
+    if (this.hasRoomFor(newBytes)) return true;
+    const isShort = this.#isBeyond(LEFT.near, -reusableBytes) || this.#isBeyond(LEFT.endWorkers, newBytes);
+    return !isShort && costBytes <= this.#marginBytes * FEW_REQUESTS;
   }
 
   #refuse(nowMs: number): false {
