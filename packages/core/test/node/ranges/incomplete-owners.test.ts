@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { idPrefixOf, type KeyKind } from "../../../src/base/key-id.js";
+import { tableBucket } from "../../../src/base/names.js";
 import type { ItemPage } from "../../../src/node/api/ranges.js";
 import { spanOfPart } from "../../../src/ordering/item-positions.js";
 import { unpack } from "../../../src/ordering/owner-page.js";
@@ -29,9 +30,9 @@ function withItem(kind: KeyKind = "plain", members = 3) {
   cluster.timeline.run(50);
   const { partition } = shelf.keyOf("k");
   /** Asks the member for its page of the item's partition. The returned function waits for the refusal, or for what the page says of the item. */
-  const askPage = (name: string, { epochsAhead = 0, asKind = kind } = {}) => {
+  const askPage = (name: string, { epochsAhead = 0, asKind = kind, bucket = "b" } = {}) => {
     const epoch = cluster.node(name).placement(partition).epoch + epochsAhead;
-    const prefix = idPrefixOf(testPrimitives, "b", "", asKind);
+    const prefix = idPrefixOf(testPrimitives, bucket, "", asKind);
     const parts = [{ partition, epoch, withStates: true }];
     const answer = send(cluster, name, { kind: "range", ...spanOfPart(0, 1), limit: 9, bytesMax: 999, prefix, parts });
     return () => {
@@ -63,6 +64,17 @@ describe("an owner gives no page", () => {
     const { cluster, partition, askPage } = withItem();
     reassign(cluster, ["n2"], partition, { to: ["n1", "n3"] });
     expect(askPage("n2")()).toBe("unknown");
+  });
+
+  it("of a deleted table, whose items it may have removed already", () => {
+    const { cluster, askPage } = withItem();
+    const { tableBuckets } = cluster.node("n1");
+    const bucket = tableBucket("orders", "0123456789ab");
+    const table = { bucket, settings: {}, definition: "AA==", revision: 1 };
+    valueOf(cluster.wait<Outcome<unknown>>((done) => tableBuckets.define(table, done)));
+    expect(askPage("n1", { bucket })()).toBeUndefined();
+    valueOf(cluster.wait<Outcome<unknown>>((done) => tableBuckets.drop(bucket, tableBuckets.revisionAfter(1), done)));
+    expect(askPage("n1", { bucket })()).toBe("unknown");
   });
 
   it.each(["consistent", "ordered"] as const)(

@@ -298,3 +298,14 @@ it("an increment that an owner outside the read quorum has applied a second time
   release();
   expect(merged(cluster)).toEqual({ n: 1_003 });
 });
+
+it("the context of a stale save does not cover the merge of the other siblings that was written with it", () => {
+  const { cluster, a } = withDocument();
+  const read = cluster.contextOf(a, "k");
+  const save = (value: object, context: Uint8Array) =>
+    valueOf(cluster.put(a, "k", JSON.stringify(value), { ...DOCUMENT_PUT, context, w: "all" })).context;
+  const writers = Array.from({ length: 20 }, (_, at) => `w${at}`);
+  for (const writer of writers) [1, 2, 3].reduce((context, step) => save({ n: 0, [writer]: step }, context), read);
+  expect(cluster.stateOf(cluster.get(a, "k")).siblings.length).toBeLessThan(writers.length);
+  expect(merged(cluster)).toEqual({ n: 0, ...Object.fromEntries(writers.map((writer) => [writer, 3])) });
+});
