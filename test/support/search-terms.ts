@@ -46,6 +46,7 @@ export const SEARCH_TERMS: readonly (readonly [term: string, pages: readonly str
   ["Bun", ["reference/runtimes"]],
   ["Deno", ["reference/runtimes"]],
   ["offline", ["guide/embedding", "guide/links"]],
+  ["work offline", ["guide/browsers"]],
   ["testing", ["guide/testing"]],
   ["authentication", ["guide/access"]],
   ["permissions", ["guide/access"]],
