@@ -63,6 +63,16 @@ function expectSame(before: readonly Outcome[], now: readonly Outcome[]): void {
   expect(found).toEqual([]);
 }
 
+it("random versions and digests are no difference, whatever their characters, but a changed value is one", () => {
+  const outcome = (cluster: string, seen: string, value: string) => {
+    const stdout = JSON.stringify({ etag: `"${cluster}-00000004-00000001-000000000001"`, seen, value });
+    return { command: "curl", exitCode: 0, stdout, stderr: "", heads: [] };
+  };
+  const before = outcome("30362923", "-46m-baQaebs1GCIafXvVC", "ada");
+  expect(differences(before, outcome("8df44063", "alPiiSsobSxlyXEdekxyLI", "ada"))).toEqual([]);
+  expect(differences(before, outcome("8df44063", "alPiiSsobSxlyXEdekxyLI", "bob"))).toHaveLength(1);
+});
+
 describe(`the manual of ${LAST_RELEASE}`, () => {
   const builds = useBuilds();
 

@@ -1,18 +1,22 @@
 /** Compares how one command of a manual ends on two builds. The later one may add fields, headers, lines and words. */
 import type { Outcome } from "./replay.js";
 
-/** What differs between two runs of one build, with what stands for it. */
+/**
+ * What differs between two runs of one build, with what stands for it. Random texts are known by their exact format
+ * here, or by their field below. A guess from their mix of letters and digits would fail in some runs.
+ */
 const VARYING: readonly (readonly [RegExp, string])[] = [
+  [/\b([\da-f]{8}-){3}[\da-f]{12}\b/g, "VERSION"],
+  [/\bkvorum_[\da-f]+\b/g, "TOKEN"],
   [/\d{4}-\d\d-\d\d[T ]\d\d[:-]?\d\d[:-]?\d\d(\.\d+)?Z?/g, "TIME"],
   [/\b\d{13}(\.\d+)?\b/g, "TIME"],
   [/\b\d+(\.\d+)? ?(ms|s|seconds?|minutes?)\b/g, "DURATION"],
   [/\b\d+(\.\d+)? ?(B|bytes|[kKMG]i?B)\b/g, "SIZE"],
   [/\/tmp\/\S+/g, "PATH"],
-  [/\b(?=[\w-]*\d)(?=[\w-]*[a-zA-Z])[\w-]{12,}/g, "ID"],
 ];
 
 /** Fields whose values vary, and which only keep their type. */
-const VARYING_FIELDS = new Set(["context", "version", "cursor", "id", "dot", "clock", "detail", "title"]);
+const VARYING_FIELDS = new Set(["context", "version", "cursor", "seen", "id", "dot", "clock", "detail", "title"]);
 /** Headers that only must be there. */
 const VARYING_HEADERS = new Set(["date", "etag", "content-length", "kvorum-context", "x-request-id"]);
 
