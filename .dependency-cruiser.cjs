@@ -38,6 +38,7 @@ const nodeOrder = [
   "watch/",
   "links/",
   "admin/",
+  "subscriptions/",
   "(client-service|dispatch)\\.ts$",
   "compose/",
   "lifecycle\\.ts$",
@@ -67,6 +68,22 @@ const serverOrder = [
 ];
 const inServer = (places) => `^packages/server/src/(${places.join("|")})`;
 const apis = ["api/", "conflicts/", "dynamodb/"];
+
+/** The layers of `client/src`, from the bottom up, with the same rule. The last ones are its entry points. */
+const clientOrder = [
+  "base/",
+  "port/",
+  "connection/",
+  "values/",
+  "transports/",
+  "options/",
+  "calls/",
+  "kinds/",
+  "editing/",
+  "handles/",
+  "(adapters|react|testing|yjs)/|[^/]+\\.ts$",
+];
+const inClient = (places) => `^packages/client/src/(${places.join("|")})`;
 
 module.exports = {
   forbidden: [
@@ -126,10 +143,10 @@ module.exports = {
     },
     {
       name: "links-import-only-versions-and-base",
-      comment: "and the encodings of fields, so that the rules of links are pure",
+      comment: "the encodings of fields and the protocol version, so that the rules of links are pure",
       severity: "error",
       from: { path: "^packages/core/src/links/" },
-      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/(codec-parts|fields)\\.ts$)" },
+      to: { pathNot: "^packages/core/src/((links|versions|base)/|wire/(codec-parts|fields|protocol)\\.ts$)" },
     },
     {
       name: "resolution-imports-only-merging-and-base",
@@ -146,7 +163,7 @@ module.exports = {
       from: { path: "^packages/core/src/(wire|ports)/" },
       to: {
         pathNot:
-          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(feed|limits)|ordering/(span|sorted-set))\\.ts$)",
+          "^packages/core/src/((wire|ports|base)/|(consensus/ballot|links/(cursor-codec|feed|limits)|ordering/(span|sorted-set))\\.ts$)",
       },
     },
     ...nodeOrder.slice(0, -1).map((place, at) => ({
@@ -182,6 +199,20 @@ module.exports = {
       severity: "error",
       from: { path: "^packages/(client|store)/src" },
       to: { path: "^packages/", pathNot: "^packages/($1|core)/src" },
+    },
+    ...clientOrder.slice(0, -1).map((place, at) => ({
+      name: "client-imports-downwards",
+      comment: "the client has layers (clientOrder), and each uses only those below it",
+      severity: "error",
+      from: { path: inClient([place]) },
+      to: { path: inClient(clientOrder.slice(at + 1)) },
+    })),
+    {
+      name: "client-folders-are-in-the-order",
+      comment: "a new folder of the client needs its place in clientOrder",
+      severity: "error",
+      from: { path: "^packages/client/src/", pathNot: inClient(clientOrder) },
+      to: {},
     },
     {
       name: "client-loads-no-node",

@@ -4,8 +4,8 @@ import { defineConfig } from "vitest/config";
 import { count, isLong } from "./packages/core/test/counts.js";
 import { FileReporter } from "./test/runner/file-reporter.js";
 import { LongestFirst } from "./test/runner/longest-first.js";
-import { optimizeLater, SHORT_LIVED } from "./test/support/v8.js";
-import { filesInFakeTime, filesOnRuntime, filesOutside } from "./test/tiers.mjs";
+import { OPTIMIZE_LATER, SHORT_LIVED } from "./test/support/v8.js";
+import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -25,7 +25,7 @@ const computing = {
   // No core is left for V8's background work, as in `npm run sim`.
   execArgv: [
     "--always-sparkplug",
-    optimizeLater(400_000),
+    OPTIMIZE_LATER,
     "--max-inlined-bytecode-size-cumulative=300",
     "--single-threaded-gc",
     "--max-semi-space-size=32",
@@ -37,18 +37,18 @@ const computing = {
 const sources = {
   resolve: {
     alias: {
-      "#platform": source("packages/client/src/platform/node.ts"),
+      "#platform": source("packages/client/src/base/platform/node.ts"),
       "@kvorum/core/client": source("packages/core/src/client.ts"),
       "@kvorum/core/checks": source("packages/core/src/checks.ts"),
       "@kvorum/core": source("packages/core/src/index.ts"),
       // The longer names first: a name also matches what begins with it.
+      "@kvorum/client/internal/tls": source("packages/client/src/tls.ts"),
       "@kvorum/client/internal": source("packages/client/src/internal.ts"),
       "@kvorum/client/react": source("packages/client/src/react.ts"),
       "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
       "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
       "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),
       "@kvorum/client/yjs": source("packages/client/src/yjs.ts"),
-      "@kvorum/client/tls": source("packages/client/src/tls.ts"),
       "@kvorum/client/testing": source("packages/client/src/testing.ts"),
       "@kvorum/client": source("packages/client/src/index.ts"),
       "kvorum/client": source("packages/server/src/client.ts"),
@@ -102,8 +102,6 @@ const overUrl = {
 const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
 /** Each gets a process of its own. In a shared one, what earlier files have left running would use its fake timers. */
 const inFakeTime = filesInFakeTime(source("."));
-/** test/run.mjs may give the project `unit` a newer Node.js. These files stay on the one that is under test. */
-const onRuntime = filesOnRuntime(source("."));
 
 /** Tests from outside always run on what `npm run build` made. */
 const outside = {
@@ -133,13 +131,9 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: [...otherTier, ...inFakeTime, ...onRuntime],
+          exclude: [...otherTier, ...inFakeTime],
           ...computing,
         },
-      },
-      {
-        ...code,
-        test: { name: "unit-runtime", include: onRuntime, exclude: [...otherTier, ...inFakeTime], ...computing },
       },
       {
         ...code,

@@ -2,7 +2,7 @@
 # Kvorum as a container image, for amd64 and arm64. In the repository's root:
 #   docker build -f deploy/Dockerfile -t kvorum .
 #   docker buildx build -f deploy/Dockerfile --platform linux/amd64,linux/arm64 -t REGISTRY/kvorum --push .
-ARG NODE=docker.io/library/node:24-bookworm-slim
+ARG NODE=docker.io/library/node:26-bookworm-slim
 ARG BASE=docker.io/library/debian:bookworm-slim
 
 # The program is one file of JavaScript, the same for all processors. So it is built once, on the processor of this machine. Every stage names its platform,

@@ -13,7 +13,7 @@ export const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 
 export async function build(options) {
   // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
   const esbuild = await import("esbuild");
-  return esbuild.build({ platform: "node", target: "node20", logLevel: "warning", ...options });
+  return esbuild.build({ platform: "node", target: "node26", logLevel: "warning", ...options });
 }
 
 /** For our own code. esbuild keeps the comments of class members, unless it also drops the `@__PURE__` marks that users' bundlers need. */

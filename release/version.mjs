@@ -7,8 +7,10 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 const CHART = join("deploy", "helm", "Chart.yaml");
-const FRAME = "packages/core/src/wire/frame.ts";
+const PROTOCOL = "packages/core/src/wire/protocol.ts";
 const PYTHON = "clients/python/src/kvorum/__init__.py";
+/** The pages that name the tarball, which has the version in its name. */
+const PAGES = ["README.md", "docs/guide/start.md", "docs/guide/tutorial.md"];
 const VERSIONS = "test/upgrade/versions.json";
 const { values: flags, positionals } = parseArgs({
   options: { later: { type: "boolean" }, current: { type: "boolean" } },
@@ -61,9 +63,11 @@ if (existsSync(CHART)) {
   const chart = read(CHART).replace(/^version: .*$/m, `version: ${version}`);
   writeFileSync(CHART, chart.replace(/^appVersion: .*$/m, `appVersion: ${version}`));
 }
-if (existsSync(FRAME)) writeFileSync(FRAME, read(FRAME).replace(/(?<=const RELEASE = ").*(?=")/, version));
+if (existsSync(PROTOCOL)) writeFileSync(PROTOCOL, read(PROTOCOL).replace(/(?<=const RELEASE = ").*(?=")/, version));
 // pip reads 1.0.0-rc.1 as its own 1.0.0rc1.
 if (existsSync(PYTHON)) writeFileSync(PYTHON, read(PYTHON).replace(/(?<=^__version__ = ").*(?=")/m, version));
+for (const page of PAGES.filter((each) => existsSync(each)))
+  writeFileSync(page, read(page).replaceAll(`kvorum-${current}.tgz`, `kvorum-${version}.tgz`));
 if (existsSync(VERSIONS)) {
   const rows = JSON.parse(read(VERSIONS));
   const { folderFormat, protocol } = rows.at(-1);
@@ -78,5 +82,5 @@ writeFileSync("CHANGELOG.md", changelog.replace("## [Unreleased]\n", heading));
 
 console.log(`All packages have version ${version}. To publish it:
 
-  npm run keep-release        # later releases are tested against it
+  npm run keep-release        # its build, manual and data, against which later releases are tested
   git add -A && git commit -m "Release ${version}" && git tag v${version} && git push origin HEAD v${version}`);

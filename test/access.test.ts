@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { connect as dial, type SecureContextOptions } from "node:tls";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { connect, json, text, type ConnectOptions, type Kvorum, type TlsOptions } from "@kvorum/client";
+import { PROTOCOL_VERSION } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
 import { useCluster, type ClusterView } from "./support/cluster.js";
 import { Http, jsonOf, kv, type Reply } from "./support/http.js";
@@ -97,7 +98,8 @@ describe("over HTTP", () => {
           path,
         );
         expect([method, path, statuses.slice(0, 2)]).toEqual([method, path, [401, 401]]);
-        if (path === "/v1/nodes" || path === "/v1/openapi.json") expect([path, statuses[2]]).toEqual([path, 200]);
+        if (["/v1/nodes", "/v1/openapi.json", "/v1/whoami"].includes(path))
+          expect([path, statuses[2]]).toEqual([path, 200]);
         else if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, path === "/v1/link" ? 401 : 403]);
         tried.push(path);
       }
@@ -168,7 +170,7 @@ function tryKinds(
   const frame = (number: number, payload: Buffer): Buffer => {
     const head = Buffer.alloc(24);
     head.writeUInt16BE(0x4b56, 0);
-    head.writeUInt8(1, 2);
+    head.writeUInt8(PROTOCOL_VERSION, 2);
     head.writeUInt8(number, 3);
     head.writeUInt32BE(payload.length, 4);
     head.writeUInt32BE(number === 1 ? 0 : 9, 8);

@@ -30,7 +30,7 @@ const HARMLESS: readonly (readonly [file: string, part: string, why: string])[] 
   ["unapplied-rules.ts", "the rule", "about a merge rule"],
   ["membership-admin.ts", "counts as gone", "a description"],
   ["record-repair.ts", "the store did not", "a description"],
-  ["old-members.ts", "undoes that", "the node has never held data"],
+  ["too-old.ts", "undoes that", "the node has never held data"],
   ["founder-election.ts", "all seeds lead", "the node has never held data"],
   ["starter.ts", "can bootstrap a new cluster", "the reason why this directory must join"],
   ["cli/examples.ts", '["kvorum re', "the usage of a command"],
@@ -77,6 +77,7 @@ const texts: Record<keyof typeof advice, readonly string[]> = {
   whileDown: [advice.whileDown(1), advice.whileDown(2)],
   awaited: [advice.awaited(["n1"]), advice.awaited(["n1", "n2"])],
   removeMajority: [advice.removeMajority("n1")],
+  restoredSite: [advice.restoredSite("hq")],
   copySiteAnew: [advice.copySiteAnew("calling")],
 };
 

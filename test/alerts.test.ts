@@ -149,6 +149,18 @@ const CASES: [string, object[], string[], number?, number?][] = [
   ["a link has diverged", healthyBut({ 'kvorum_link_state{link="hq",state="diverged"}': 1 }), ["KvorumLinkStuck"]],
   ["a link is blocked", healthyBut({ 'kvorum_link_state{link="hq",state="blocked"}': 1 }), ["KvorumLinkStuck"]],
   ["a key does not cross", healthyBut({ 'kvorum_link_failed_keys{link="hq"}': 1 }), ["KvorumLinkStuck"]],
+  ...(
+    [
+      ["a subscription lags", "age_seconds", 700, ["KvorumSubscriptionLags"]],
+      ["a subscription's handler fails", "failing_keys", 1, ["KvorumSubscriptionFails"]],
+      ["a subscription has had no worker for a while", "idle_ratio", 0.2, []],
+      ["a subscription is about to end", "idle_ratio", 0.6, ["KvorumSubscriptionAbandoned"]],
+    ] as const
+  ).map(([name, metric, value, alerts]) => [
+    name,
+    healthyBut({ [`kvorum_subscription_${metric}{bucket="orders",subscription="mailer"}`]: value }),
+    alerts,
+  ]),
   ["an upgrade runs", [...version("1", "kvorum", "n1"), ...version("2", "kvorum", "n2")], []],
   [
     "it was left",

@@ -71,7 +71,7 @@ it("a member is restored by the backup's name into an empty mount point, also af
   onTestFinished(() => chmod(path("volumes"), 0o755));
   const restored = await restore(...flags);
   expect(restored).toMatchObject({ code: 0, name: "n2", data, backup: whole.name });
-  expect(await readdir(data)).toEqual(["FORMAT", "log", "lost+found"]);
+  expect(await readdir(data)).toEqual(["FORMAT", "log", "lost+found", "restored-tokens"]);
   expect((await run("check", "--data", data)).code).toBe(0);
   expect(await restore(...flags)).toMatchObject({ code: 5, stderr: expect.stringContaining("already exists") });
 });

@@ -1,6 +1,6 @@
 // tier: more
 /**
- * A backup each minute on real members, from release 0.3.0 on: each stores little more than the logs have gained, and
+ * A backup each minute on real members, from the last release on: each stores little more than the logs have gained, and
  * the last one restores everything, after an upgrade, a kill and a replaced member.
  */
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
@@ -9,9 +9,9 @@ import { expect, it } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { kvorum } from "./support/program.js";
-import { useRelease } from "./upgrade/releases.js";
+import { LAST_RELEASE, useRelease } from "./upgrade/releases.js";
 
-const { program: OLD } = useRelease("e7eaa80e");
+const { program: OLD } = useRelease(LAST_RELEASE);
 const cluster = useCluster({ program: OLD });
 const VALUE = "v".repeat(20_000);
 const path = (...names: readonly string[]): string => join(cluster().folder, ...names);
@@ -59,7 +59,7 @@ async function storedBy(flags: readonly string[] = []): Promise<number> {
 const rehearse = (...flags: readonly string[]) =>
   kvorum(["restore", "--from", path("place"), "--rehearse", "--json", ...flags]);
 
-it("members of 0.3.0 are backed up, and its backups are continued after the upgrade", async () => {
+it("members of the last release are backed up, and its backups are continued after the upgrade", async () => {
   await write(30);
   await backUp([], OLD);
   await backUp();
@@ -80,14 +80,6 @@ it("a busy cluster stores what its logs have gained, and an idle one next to not
     expect(await storedBy()).toBeLessThan(1.2 * gained);
   }
   expect(await storedBy()).toBeLessThan(20_000);
-});
-
-it("the command of 0.3.0 backs up new members, and neither takes nor prunes new backups", async () => {
-  const { name } = await backUp();
-  expect((await backUp(["--keep", "1"], OLD)).stderr).toContain("has format 3, this reads up to 2: use a newer Kvorum");
-  const refused = await kvorum(["restore", "--from", path("place"), "--at", name, "--rehearse"], { program: OLD });
-  expect([refused.code, refused.stderr]).toEqual([5, expect.stringContaining("use a newer Kvorum")]);
-  expect((await kvorum(["backups", path("place"), "--verify"])).code).toBe(0);
 });
 
 it("after a kill and a replaced member, the thinned backups restore every key", async () => {

@@ -10,9 +10,10 @@ import { DEADLINE_MS, until } from "./support/until.js";
 const main = fileURLToPath(new URL("../examples/dist/board/main.js", import.meta.url));
 const MARKUP = '<img src=x onerror="alert(1)"> <b>bold</b>';
 const OFFLINE = "Offline, kept on this device";
-const NOT_KEPT = "Offline, not saved yet";
-const SENT = "Issues and settings are saved";
+const NOT_KEPT = "Offline, not kept yet";
+const SENT = "All changes are saved";
 const WAITING = "Changes not sent yet, kept on this device";
+const ASKS = "Your decision is needed in Web shop";
 const TIMEOUT_MS = 300_000;
 
 useBrowser();
@@ -28,7 +29,6 @@ const soon = <T>(message: string, read: () => Promise<T>) =>
   expect.poll(() => within(message, read()), { timeout: DEADLINE_MS, message });
 const texts = (page: Page, selector: string) => soon(selector, () => page.locator(selector).allTextContents());
 const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).first().click();
-const visit = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).click();
 const titles = (page: Page) => texts(page, ".title");
 const status = (page: Page) => texts(page, ".notes .status");
 const summary = (page: Page) => texts(page, ".summary .status");
@@ -49,6 +49,12 @@ const notes = (page: Page) =>
         .join("\n"),
     ),
   );
+
+/** The page shows the project only some time after the click. */
+async function visit(page: Page, name: string): Promise<void> {
+  await page.getByRole("link", { name, exact: true }).click();
+  await texts(page, "nav [aria-current=true]").toEqual([name]);
+}
 
 /** Puts the cursor at the start or the end of the first line. */
 async function moveTo(page: Page, side: "Home" | "End"): Promise<void> {
@@ -123,7 +129,7 @@ beforeAll(async () => {
   bob = dark.page;
   ada.on("websocket", (socket) => (adasNode = new URL(socket.url()).host));
   await Promise.all([click(ada, "Sign in as Ada"), click(bob, "Sign in as Bob")]);
-  for (const page of [ada, bob]) await page.getByText("Saved", { exact: true }).waitFor({ timeout: DEADLINE_MS });
+  for (const page of [ada, bob]) await page.getByText(SENT).waitFor({ timeout: DEADLINE_MS });
 }, TIMEOUT_MS);
 afterAll(() => void example.kill());
 
@@ -166,6 +172,13 @@ it(
       expect.stringMatching(/^ Ada.*notes for 2\.0/s),
     ]);
     await bob.getByRole("group", { name: "Conflict" }).waitFor();
+
+    // The conflict is in every view, and the other projects announce it.
+    await click(bob, "Done");
+    await titles(bob).toEqual([expect.stringContaining("release notes"), MARKUP]);
+    await visit(bob, "Bob’s list");
+    await summary(bob).toEqual([ASKS]);
+    await visit(bob, "Web shop");
 
     await bob.getByRole("textbox", { name: "Notes" }).press("Control+End");
     await bob.keyboard.type("Who watches the metrics?");
@@ -213,16 +226,16 @@ it(
     await visit(ada, "Web shop");
 
     await click(ada, "Sign out");
-    await texts(ada, "dialog p strong").toEqual(["Your changes to 6 issues or projects are not sent yet."]);
+    await texts(ada, "dialog .change").toHaveLength(6);
     await click(ada, "Erase them and sign out");
-    await texts(ada, "dialog [role=alert]").toEqual(["You are still signed in."]);
+    await texts(ada, "dialog [role=alert]").toEqual(["Signing out has failed."]);
     await check(light);
     await light.picture("board-sign-out");
     await click(ada, "Stay signed in");
 
     // Bob has voted for an issue that Ada has deleted, so it stays until one of them chooses.
     await ada.context().setOffline(false);
-    await summary(ada).toEqual([SENT]);
+    await summary(ada).toEqual([ASKS]);
     await texts(bob, ".conflict > p strong").toEqual(["One person deleted this while another changed it."]);
     await dark.picture("board-deleted");
     await click(bob, "Keep Ada’s version");
@@ -245,7 +258,11 @@ it("I1653: an issue whose save is in doubt asks its user, and holds up no other"
     const opening = indexedDB.open("board/Ada");
     await new Promise((resolve) => opening.addEventListener("success", resolve));
     const transaction = opening.result.transaction("kvorum", "readwrite");
-    transaction.objectStore("kvorum").delete(IDBKeyRange.bound("kvorum/trust/", "kvorum/trust/~"));
+    const store = transaction.objectStore("kvorum");
+    const keys = store.getAllKeys();
+    keys.addEventListener("success", () => {
+      for (const key of keys.result as string[]) if (key.includes("kvorum/trust/")) store.delete(key);
+    });
     await new Promise((resolve) => transaction.addEventListener("complete", resolve));
   });
   await issue(bob, "images").getByTitle("Vote").click();
@@ -294,9 +311,92 @@ it(
 );
 
 it(
+  "I1776: a title that is being typed outlasts a move of its row, and a double click ticks one issue",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    for (const page of [ada, bob]) await visit(page, "Web shop");
+    await edit(ada, "Password");
+    await ada.keyboard.type("!");
+    await issue(bob, "Password").getByLabel("Done").click();
+    await soon("the tick", () => ada.locator("li:first-child form").count()).toBe(1);
+    await ada.keyboard.type("?");
+    await ada.keyboard.press("Enter");
+    await click(bob, "Done");
+    await titles(bob).toContain("Password reset e-mails arrive late!?");
+
+    await issue(ada, "train").getByLabel("Done").dblclick();
+    await summary(ada).toEqual([SENT]);
+    await titles(ada).toEqual(
+      [/release notes/, /accents/, /images/, /checkout/].map((title) => expect.stringMatching(title)),
+    );
+  },
+);
+
+it(
+  "I1776: the page opens while the network hangs, and has the notes that it has never shown",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const { page: cy } = await openPage(url, looks.light);
+    await click(cy, "Sign in as Cy");
+    await summary(cy).toEqual([SENT]);
+    await click(ada, "Share with Cy");
+    await texts(cy, "nav a").toEqual(["Cy’s list", "Web shop"]);
+    await summary(cy).toEqual([SENT]);
+    await soon("the service worker", () => cy.evaluate(() => navigator.serviceWorker.controller !== null)).toBe(true);
+    await cy.routeWebSocket(/./, (socket) => socket.close());
+    example.kill("SIGSTOP");
+    try {
+      await cy.reload({ timeout: DEADLINE_MS });
+      await visit(cy, "Web shop");
+      await notes(cy).toContain("Release on Friday");
+    } finally {
+      example.kill("SIGCONT");
+    }
+    await cy.context().close();
+  },
+);
+
+it(
+  "I1776: a member who is removed while offline can copy and discard what was refused",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await click(bob, "Open");
+    await goOffline(bob);
+    await bob.getByLabel("New issue").fill("Written too late");
+    await click(bob, "Add");
+    await notes(bob).toContain("Release on Friday");
+    await moveTo(bob, "Home");
+    await bob.keyboard.type("Late: ");
+    await reload(bob);
+    await summary(bob).toEqual([WAITING]);
+    await click(ada, "Remove Bob");
+    await ada.getByRole("button", { name: "Share with Bob" }).waitFor();
+
+    await bob.context().setOffline(false);
+    await texts(bob, "nav a").toEqual(["Bob’s list", "Summer party"]);
+    await texts(bob, ".refused blockquote").toEqual(["Written too late", expect.stringMatching(/^Late: Release/)]);
+    await reload(bob);
+    await visit(bob, "Summer party");
+    await texts(bob, ".refused blockquote").toHaveLength(2);
+    await summary(bob).toEqual(["Some changes were refused"]);
+    await check(dark);
+    await dark.picture("board-refused");
+    await bob.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await click(bob, "Copy");
+    await soon("the clipboard", () => bob.evaluate(() => navigator.clipboard.readText())).toBe("Written too late");
+    for (const name of ["Issue", "Notes"])
+      await bob.getByRole("group", { name }).getByRole("button", { name: "Discard" }).click();
+    await summary(bob).toEqual([SENT]);
+    await titles(ada).not.toContain("Written too late");
+    await visit(ada, "Summer party");
+  },
+);
+
+it(
   "I1300: two users type in one line while a node is killed; one goes offline, types on, reloads and returns; nothing is lost",
   { timeout: TIMEOUT_MS },
   async () => {
+    for (const page of [ada, bob]) await notes(page).toBe("");
     await moveTo(ada, "Home");
     await ada.keyboard.type("|");
     await notes(bob).toBe("|");
@@ -327,10 +427,15 @@ it(
     await bob.keyboard.type(">");
     await notes(bob).toBe(">abcdefghijklm|ABCDEFGHIJKLMNOP");
 
+    // Her text is sent although she now shows another project.
+    await visit(ada, "Ada’s list");
+    await summary(ada).toEqual([WAITING]);
     await ada.context().setOffline(false);
+    await notes(bob).toContain("+");
+    await visit(ada, "Summer party");
     // Yjs orders the two insertions after M by the random ids of their writers.
     for (const page of [ada, bob]) await notes(page).toMatch(/^>abcdefghijklmnop\|ABCDEFGHIJKLM(\+NOP|NOP\+)$/);
-    await status(ada).toEqual(["Saved"]);
+    await status(ada).toEqual(["Live"]);
     await titles(ada).toEqual(["Buy a cake"]);
   },
 );
@@ -374,7 +479,7 @@ it(
   "I1392: the page says that text is kept only once it is, and until then asks before it is left",
   { timeout: TIMEOUT_MS },
   async () => {
-    await status(ada).toEqual(["Saved"]);
+    await status(ada).toEqual(["Live"]);
     await ada.context().setOffline(true);
     await reload(ada);
     await notes(ada).toMatch(/^unsent >abc/);
@@ -389,6 +494,20 @@ it(
     await status(ada).toEqual([OFFLINE]);
     await reload(ada);
     await notes(ada).toMatch(/^slow unsent >abc/);
+
+    const devTools = await ada.context().newCDPSession(ada);
+    await moveTo(ada, "Home");
+    await ada.keyboard.type("cleared ");
+    await ada.evaluate(() =>
+      new MutationObserver(
+        () => (document.body.dataset["wasTold"] ||= document.querySelector(".notes .problem") ? "yes" : ""),
+      ).observe(document.querySelector(".notes")!, { childList: true }),
+    );
+    await devTools.send("Storage.clearDataForOrigin", { origin: url, storageTypes: "indexeddb" });
+    await ada.locator("[data-was-told=yes]").waitFor();
+    await status(ada).toEqual([OFFLINE]);
+    await reload(ada);
+    await notes(ada).toMatch(/^cleared slow unsent >abc/);
 
     // A full disk aborts the transaction. The text after the gap is of no use to Yjs, even if it can be written.
     await ada.evaluate(() => {
@@ -408,8 +527,8 @@ it(
     await asksBeforeLeaving(ada).toBe(true);
 
     await ada.context().setOffline(false);
-    await notes(bob).toMatch(/^full slow unsent >abc/);
-    await status(ada).toEqual(["Saved"]);
+    await notes(bob).toMatch(/^full cleared slow unsent >abc/);
+    await status(ada).toEqual(["Live"]);
     await asksBeforeLeaving(ada).toBe(false);
   },
 );
@@ -423,9 +542,22 @@ it(
     await ada.routeWebSocket(/./, (socket) => socket.close());
     await reload(ada);
     await rename(ada, "Buy a cake", "Bake a cake");
-    await asksBeforeLeaving(ada).toBe(false);
+    await notes(ada).toContain("slow unsent");
+    await moveTo(ada, "Home");
+    await ada.keyboard.type("secret ");
+    await visit(ada, "Ada’s list");
+    await reload(ada);
+    await summary(ada).toEqual([WAITING]);
     await click(ada, "Sign out");
-    await texts(ada, "dialog p strong").toEqual(["Your changes to 1 issue or project are not sent yet."]);
+    const unsent = ["Issue: Bake a cake", expect.stringMatching(/^Notes: secret /)];
+    await texts(ada, "dialog .change").toEqual(unsent);
+
+    await ada.route("**/sign-out", (route) => route.fulfill({ status: 503 }), { times: 1 });
+    await click(ada, "Erase them and sign out");
+    await texts(ada, "dialog [role=alert]").toEqual(["Signing out has failed."]);
+    await reload(ada);
+    await click(ada, "Sign out");
+    await texts(ada, "dialog .change").toEqual(unsent);
     await click(ada, "Erase them and sign out");
     await ada.getByRole("button", { name: "Sign in as Ada" }).waitFor();
     await titles(bob).toEqual(["Buy a cake"]);
@@ -434,7 +566,8 @@ it(
       await new Promise((resolve) => opening.addEventListener("success", resolve));
       const keys = opening.result.transaction("kvorum").objectStore("kvorum").getAllKeys();
       await new Promise((resolve) => keys.addEventListener("success", resolve));
-      return [...keys.result, ...Object.keys(localStorage).filter((name) => name.startsWith("Ada/"))];
+      const names = [...Object.keys(localStorage), ...(await indexedDB.databases()).map(({ name = "" }) => name)];
+      return [...keys.result, ...names.filter((name) => name.startsWith("Ada/"))];
     });
     expect(kept).toEqual([]);
   },

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `bash test/checker.sh NAME` prints the path of a program that tests need. Where it is missing, it is installed for the tests alone,
 # into node_modules: the programs of Kubernetes, SeaweedFS, OpenTofu and actionlint from conda-forge, by micromamba, nginx and promtool from Debian's packages,
-# other runtimes and Keyv 6 from their makers' npm packages, Node.js 24 from its binary package on npm, and a generator of clients from PyPI. Ends with another code than 0 if that fails.
+# other runtimes and Keyv 6 from their makers' npm packages, and a generator of clients from PyPI. Ends with another code than 0 if that fails.
 set -euo pipefail
 name=$1
 command -v "$name" && exit 0
@@ -21,14 +21,7 @@ if [[ ! -x $tools/$name ]]; then
     timeout 600 npm install --prefix "$work" --ignore-scripts --no-audit --include=optional --loglevel=error "$name@$1" >&2
     mkdir -p usr/bin && mv "$(find node_modules/@* -type f -name "$name" ! -path '*musl*' | sort | head -1)" usr/bin/
   }
-  # The package `node` would fetch this one with an install script.
-  node_from_npm() {
-    local package
-    package=node-$(node -p 'process.platform + "-" + process.arch')
-    timeout 600 npm install --prefix "$work" --ignore-scripts --no-audit --loglevel=error "$package@$1" >&2
-    mkdir -p usr/bin && mv "node_modules/$package/bin/node" "usr/bin/$name"
-  }
-  # A folder whose index.mjs exports the package. `npm ci` would warn that it asks for a newer Node.js.
+  # A folder whose index.mjs exports the package. The checkout has another version of it.
   library_from_npm() {
     mkdir -p "usr/bin/$name"
     timeout 600 npm install --prefix "$work/usr/bin/$name" --ignore-scripts --no-audit --loglevel=error "$1@$2" >&2
@@ -41,11 +34,10 @@ if [[ ! -x $tools/$name ]]; then
     mkdir -p usr/bin && ln -s "$tools/$name.venv/bin/$name" usr/bin/
   }
   case "$name" in
-    node24) node_from_npm 24.23.0 ;;
     bun) from_npm 1.5.0 ;;
-    deno) from_npm 2.9.6 ;;
-    workerd) from_npm 1.20261217.1 ;;
-    keyv6) library_from_npm keyv 6.2.0 ;;
+    deno) from_npm 2.9.10 ;;
+    workerd) from_npm 1.20270101.1 ;;
+    keyv6) library_from_npm keyv 6.3.0 ;;
     openapi-python-client) from_pypi 0.29.1 ;;
     helm) from_conda kubernetes-helm ;;
     kubectl) from_conda kubernetes-client ;;

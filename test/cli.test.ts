@@ -98,13 +98,12 @@ describe("exit codes", () => {
     }
   });
 
-  it("4 siblings need resolving: get and export", async () => {
+  it("4 siblings need resolving: get, but not export", async () => {
     for (const value of ["one", "two"]) await http().put(kv("cli-siblings", "k"), value);
     expect((await run("get", "cli-siblings", "k")).code).toBe(4);
     const exported = await run("export", "cli-siblings");
-    expect(exported.code).toBe(4);
-    expect(exported.stderr).toContain("k");
-    expect(exported.stdout.length).toBe(0);
+    expect(exported.code).toBe(0);
+    expect(JSON.parse(exported.stdout.toString()).siblings).toHaveLength(2);
     const listed = await run("conflicts", "cli-siblings");
     expect(listed.code).toBe(0);
     expect(listed.stdout.toString()).toContain("k");

@@ -92,7 +92,15 @@ describe.each([
 
     for (const copy of staging) {
       const data = `${copy.options.data}-new`;
-      const restored = await kvorum(["restore", copy.options.data, "--data", data, "--new-cluster", "staging"]);
+      const restored = await kvorum([
+        "restore",
+        copy.options.data,
+        "--data",
+        data,
+        "--new-cluster",
+        "staging",
+        "--keep-tokens=all",
+      ]);
       expect(restored, restored.stderr).toMatchObject({ code: 0 });
       copy.options = { ...copy.options, data };
       copy.http.token = production.node(0).http.token;

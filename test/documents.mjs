@@ -213,7 +213,7 @@ function namesOf({ version, release }) {
     full,
     String.raw`\b(?:releases?|versions?|kvorum|since|runs?|ran) ${short}`,
     String.raw`${short} (?:(?:or|and) (?:later|earlier|newer|older)|clients?|nodes?|members?|sites?)\b`,
-    ...(release === undefined ? [] : [release]),
+    ...(release === undefined ? [] : [release.replaceAll(".", String.raw`\.`)]),
   ];
 }
 

@@ -62,9 +62,10 @@ it.each([
   ["neither", (): Headers => ({})],
 ])("I1590: two sellers with %s leave 8 of 10 seats while the first replica hangs", async (key, headers) => {
   const [first, , healthy, context] = await stored(key, { seats: 10 });
+  const other = contextOf(await healthy.http.get(at(key)));
   process.kill(first.pid, "SIGSTOP");
   try {
-    await Promise.all([sell(healthy, key, context, headers()), sell(healthy, key, context, headers())]);
+    await Promise.all([sell(healthy, key, context, headers()), sell(healthy, key, other, headers())]);
   } finally {
     process.kill(first.pid, "SIGCONT");
   }

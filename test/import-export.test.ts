@@ -34,9 +34,9 @@ it("siblings, expiries, types and settings come back, also from a second import"
     expect(await whole("copy")).toEqual(dump.split("\n").toSorted());
   }
   expect(await run(["export", "copy", "--text"])).toMatchObject({
-    code: 4,
-    out: lines({ key: "one", value: '{"a":1}', contentType: "application/json", expires: null }),
-    err: expect.stringContaining("--siblings all"),
+    code: 0,
+    out: expect.stringContaining('{"key":"two","siblings":['),
+    err: expect.stringContaining("two: all written, because they conflict"),
   });
 
   await run(["bucket", "newest", "--conflicts", "lww"]);

@@ -5,6 +5,7 @@
  * several buckets until there are 20,000 files.
  */
 import { createHash } from "node:crypto";
+import type { Dirent } from "node:fs";
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -59,10 +60,18 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
+/** A recursive `readdir` would follow links to folders. */
+async function* entriesBelow(folder: string): AsyncGenerator<Dirent> {
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    yield entry;
+    if (entry.isDirectory()) yield* entriesBelow(join(folder, entry.name));
+  }
+}
+
 async function treeOf(root: string): Promise<Tree> {
   const files: File[] = [];
   const links: string[] = [];
-  for (const entry of await readdir(root, { recursive: true, withFileTypes: true })) {
+  for await (const entry of entriesBelow(root)) {
     const path = join(entry.parentPath, entry.name);
     const key = relative(root, path);
     if (entry.isSymbolicLink()) links.push(key);

@@ -15,8 +15,7 @@ const JSON_TYPE = { "content-type": "application/json" };
 const HANG_MS = 3_000;
 const DAY = 86_400;
 
-/** The client of 0.4 is the last one that a node cannot ask to send a request again. */
-const releases = ["4c1a4222", LAST_RELEASE].map(useRelease);
+const releases = [LAST_RELEASE].map(useRelease);
 const cluster = useCluster({ count: 4, flags: ["--auth", "--join-token", `kvorum_${"2e".repeat(26)}`] });
 const tables = useCluster({ hasDynamodb: true, prefix: "t" });
 
@@ -53,7 +52,7 @@ async function insist(call: () => Promise<unknown>): Promise<void> {
   );
 }
 
-it("I1141, I1142: the late attempts of today's client and of earlier ones undo nothing", async () => {
+it("I1141, I1142: the late attempts of today's client and of the last release undo nothing", async () => {
   const earlier = await Promise.all(
     releases.map(({ client }) => import(/* @vite-ignore */ pathToFileURL(client).href) as Promise<typeof today>),
   );

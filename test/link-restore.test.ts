@@ -22,7 +22,7 @@ async function run(...args: string[]) {
 async function adviceAt(node: KvorumNode): Promise<string> {
   const status = async () => JSON.parse((await node.http.get("/v1/links")).body.toString()).links[0];
   await until(`${node.name} has diverged`, async () => (await status()).state === "diverged");
-  return /`kvorum link (.*?)`/.exec((await status()).reason)![1]!;
+  return /`kvorum link (\w+ --merge .*?)`/.exec((await status()).reason)![1]!;
 }
 
 it("sites with old data diverge, and become equal again without a deleted key", { timeout: 180_000 }, async () => {

@@ -1,17 +1,29 @@
 // tier: more
 /** A real node with the defaults stays below a limit of 512 MiB with its workers, and says when it is close to it (I1570 to I1572). */
+import { randomUUID } from "node:crypto";
 import { bytes, connect } from "@kvorum/client";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { createTable, dynamo, fill, floods, itemOf } from "./support/floods.js";
 import { Http, kv, type Reply } from "./support/http.js";
-import { LIMIT_MIB, peakMiB, smallMachine } from "./support/memory.js";
+import { LIMIT_MIB, peakMiB, residentMiB, smallMachine } from "./support/memory.js";
 import { bin, kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
 const SHORT = "close to its memory limit";
 const options = { count: 1, program: bin, hasDynamodb: true, env: smallMachine };
 const REPLACE = { "kvorum-context": "current" };
+
+async function patchLarge(http: Http): Promise<void> {
+  const patch = JSON.stringify({ text: randomUUID().repeat(25_000) });
+  const type = { "content-type": "application/merge-patch+json" };
+  await until("a large patch", async () => {
+    // Each attempt may have to start a worker, which takes longer than the default on a slow machine.
+    const { status, body } = await http.send("PATCH", `${kv("after", "k")}?timeout=50000`, type, patch);
+    if (status !== 200) throw new Error(String(body));
+    return true;
+  });
+}
 
 describe("under floods", () => {
   const cluster = useCluster(options);
@@ -36,11 +48,18 @@ describe("under floods", () => {
     expect(answers.filter((answer) => answer.includes(SHORT))).toEqual([]);
   });
 
-  it("I1570: afterwards it takes large writes and patches again", async () => {
-    const { http } = cluster().node(0);
-    const patch = JSON.stringify({ text: "x".repeat(900_000) });
-    const type = { "content-type": "application/merge-patch+json" };
-    await until("a large patch", async () => (await http.send("PATCH", kv("after", "k"), type, patch)).status === 200);
+  it("I1570: afterwards it takes large writes and patches again", () => patchLarge(cluster().node(0).http));
+});
+
+describe("a node whose allocator has kept most of its memory", () => {
+  const cluster = useCluster(options);
+
+  it("I1570: takes one large patch after the other, also of a large document", async () => {
+    const node = cluster().node(0);
+    await patchLarge(node.http);
+    process.kill(node.pid, "SIGWINCH");
+    await until("the memory is filled", () => residentMiB(node) > 350);
+    for (let round = 0; round < 2; round++) await patchLarge(node.http);
   });
 });
 

@@ -45,7 +45,7 @@ function putting(bucket: string): Entrance {
       contextOf(
         await next().put(target, JSON.stringify(value), {
           ...JSON_TYPE,
-          ...(context && { "kvorum-context": context }),
+          ...(typeof context === "string" && { "kvorum-context": context }),
         }),
       ),
     delete: (context) => next().delete(target, { "kvorum-context": context }),
@@ -59,7 +59,8 @@ function patching(bucket: string): Entrance {
   const put: Entrance["put"] = async (value, context) => {
     const now = await http().get(`${target}&siblings=merge`);
     const isCurrent = context === null ? now.status === 404 : now.headers["kvorum-context"] === context;
-    if (now.status === 300 || !isCurrent) return plain.put(value, context);
+    // The empty context says that the writer has found nothing. Without one, it would mean to replace the patched value.
+    if (now.status === 300 || !isCurrent) return plain.put(value, context ?? "");
     const removed = Object.keys(now.status === 200 ? jsonOf<object>(now) : {}).map((name) => [name, null]);
     return contextOf(await patch(target, JSON.stringify({ ...Object.fromEntries(removed), ...(value as object) })));
   };
@@ -167,11 +168,11 @@ describe("PATCH", () => {
     ['{"a":1}', { ...MERGE_PATCH, "kvorum-context": "AAAA" }, 400, "bad-parameter"],
     ['{"a":1}', { ...MERGE_PATCH, "if-none-match": "*" }, 400, "bad-parameter"],
     ['{"increment":{"/other":1}}', OWN_PATCH, 400, "bad-parameter"],
-    ['{"increment":{"/stock":1},"add":{"/tags":["a"]}}', OWN_PATCH, 422, "unpatchable"],
+    ['{"tags":"none"}', MERGE_PATCH, 422, "bad-value"],
     [`{"long":"${"x".repeat(4_080)}"}`, MERGE_PATCH, 413, "too-large"],
   ])("that is refused changes nothing: %#", async (body, headers, status, name) => {
     const target = kv("shop", randomUUID());
-    const context = contextOf(await http().put(target, '{"stock":1,"tags":"none"}', JSON_TYPE));
+    const context = contextOf(await http().put(target, '{"stock":1,"tags":[]}', JSON_TYPE));
     const refused = await patch(target, body, headers);
     expectProblem(refused, status, name, "none");
     expect(contextOf(await http().get(target))).toBe(context);
@@ -184,7 +185,7 @@ describe("PATCH", () => {
 
 it("a bucket takes rules, refuses wrong ones, and forgets them", async () => {
   const merge = { "/lines": { by: "sku" }, "/lines/*/qty": "max" };
-  expect(jsonOf(await configure("rules", { merge, changes: "paths" }))).toMatchObject({ merge, changes: "paths" });
+  expect(jsonOf(await configure("rules", { merge, changes: "values" }))).toMatchObject({ merge, changes: "values" });
   for (const wrong of [{ stock: "sum" }, { "/stock": "add" }, ["/stock"]])
     expectProblem(await configure("rules", { merge: wrong }), 400, "bad-parameter", "none");
   expect(await http(2).json("/v1/buckets/rules")).toMatchObject({ merge });

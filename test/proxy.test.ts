@@ -9,7 +9,8 @@ import { runNginx } from "./support/nginx.js";
 import { freePort } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 
-const cluster = useCluster({ count: 1, flags: ["--replicas", "1", "--http-hosts", "db.test"] });
+const cluster = useCluster({ count: 1, flags: ["--replicas", "1", "--http-hosts", "db.test", "--insecure"] });
+const unprotected = useCluster({ count: 1, prefix: "u", flags: ["--replicas", "1"] });
 const node = () => cluster().node(0).http;
 
 let browser: Browser;
@@ -100,4 +101,18 @@ test("no rewritten path and no wrong URL passes for an absent key, or for anothe
     ...[`${node().url}/v1`, `${url}/none`, `${url}/any`].map((base) => get(base, "a")),
   ]);
   expect(codes).toEqual([0, 3, 2, 2, 2, 2, 1, 1]);
+});
+
+test("I1771: a node with the default settings refuses what nginx forwards with its own", async (context) => {
+  const port = await nginx(context, `location / { proxy_pass ${unprotected().node(0).http.url}; }`);
+  const { code, stderr } = await kvorum([
+    "token",
+    "create",
+    "eve",
+    "--right",
+    "administer",
+    "--url",
+    `http://127.0.0.1:${port}`,
+  ]);
+  expect([code === 0, stderr]).toEqual([false, expect.stringContaining("start it with --auth")]);
 });

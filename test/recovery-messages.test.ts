@@ -1,10 +1,11 @@
 // tier: more
 /** What backups, restores and exports tell the operator: the tokens that come back (I1175), and the directory that is full (I1178). */
 import { randomBytes } from "node:crypto";
-import { mkdir } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { beforeAll, expect, it } from "vitest";
+import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "./support/cluster.js";
+import { freePort, KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
 import { expectDone, run, type Answer } from "./support/restoring.js";
 
@@ -25,17 +26,27 @@ beforeAll(async () => {
   expectDone(await run(["backup", "--to", path("place")], env()));
 }, 120_000);
 
-it("a whole restore names the tokens that it brings back, and how to revoke each", async () => {
-  const said = await run(["restore", "--from", path("place"), "--data", path("restored")]);
+it("a whole restore names the tokens of the backup, and revokes all but those that the operator keeps", async () => {
+  const said = await run(["restore", "--from", path("place"), "--data", path("restored"), "--keep-tokens", "shop"]);
   const revoke = `kvorum token revoke ${tokens["shop"]?.["id"]}`;
   expect(said["tokens"]).toMatchObject([
-    { name: expect.stringMatching(/^admin-n1/), kind: "access" },
+    { name: expect.stringMatching(/^admin-n1/), kind: "access", kept: false },
     { name: "branch", kind: "link", revoke: "kvorum link remove branch" },
-    { name: "n2", kind: "join" },
-    { name: "shop", kind: "access", revoke },
+    { name: "n2", kind: "join", kept: false },
+    { name: "shop", kind: "access", revoke, kept: true },
   ]);
   expect(said["stderr"]).toContain(`token shop: ${revoke}`);
   expect(JSON.stringify(said)).not.toMatch(/kvorum_|grantKey|hash/);
+
+  const data = join(path("restored"), "n1");
+  const node = new KvorumNode({ name: "n1", data, httpPort: await freePort(), peerPort: await freePort() });
+  onTestFinished(async () => void (await node.stop()));
+  await node.start();
+  const renewed = (await readFile(join(data, "admin-token"), "utf8")).trim();
+  const statusWith = async (token: unknown) =>
+    (await node.http.get("/v1/whoami", { authorization: `Bearer ${token as string}` })).status;
+  const all = [cluster().node(0).http.token, tokens["shop"]?.["token"], renewed];
+  expect(await Promise.all(all.map(statusWith))).toEqual([401, 200, 200]);
 });
 
 it.each([

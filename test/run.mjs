@@ -3,34 +3,26 @@
  * (tiers.mjs). `long` (npm run test:long) runs all of them, with the full counts. `--failed` repeats only the steps and
  * files that did not pass in the last run.
  */
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join, resolve } from "node:path";
+import { delimiter, join } from "node:path";
 import { Steps, Stopped } from "./runner/steps.mjs";
 import { failuresOf, timesText } from "./runner/summary.mjs";
 
 const sim = (flags) => `npm run --silent sim -- ${flags}`;
 const tests = (project) => steps.run(project, `vitest run --project '${project}*'`);
-/** For tests that only compute. */
-const computed = (project) => steps.run(project, `vitest run --project ${project}`, { env: faster });
-/** The projects `unit-runtime` and `unit-isolated` run on the same Node.js as the real processes. */
-async function units() {
-  await computed("unit");
-  await steps.run("unit-runtime", "vitest run --project 'unit-*'");
-}
 const build = () => steps.run("build", "npm run --silent build", { isNeeded: true });
 /** Only the tests on real processes need them, so they are installed beside the first steps. */
 const beginPrograms = () => steps.begin("programs", "bash test/programs.sh");
 /** Seeds only compute, and have no deadline. So they get the time in which the other tests wait. */
-const beginSeeds = (name, flags) => steps.begin(name, sim(flags), { isIdle: true, env: faster });
+const beginSeeds = (name, flags) => steps.begin(name, sim(flags), { isIdle: true });
 
 async function checks() {
   const begun = [
     steps.begin("types", "tsc -p tsconfig.types.json"),
     steps.begin("playground", "tsc -p packages/playground"),
     steps.begin("lint", "oxlint --type-aware --deny-warnings"),
-    steps.begin("structure", "node test/structure.mjs", { env: faster }),
+    steps.begin("structure", "node test/structure.mjs"),
     steps.begin("format", "oxfmt --check ."),
     steps.begin("size", "size-limit"),
   ];
@@ -42,7 +34,7 @@ const runs = {
     await build();
     await checks();
     const seeds = beginSeeds("sim", "--seeds 5 --first 201");
-    await units();
+    await tests("unit");
     await tests("outside");
     await seeds();
   },
@@ -50,8 +42,8 @@ const runs = {
     const programs = beginPrograms();
     await build();
     const seeds = beginSeeds("sim", "--seeds 35");
-    await units();
-    await computed("general-path");
+    await tests("unit");
+    await tests("general-path");
     await programs();
     const linked = beginSeeds("links", "--links --seeds 6 --workers 1");
     await tests("outside");
@@ -72,6 +64,7 @@ const runs = {
     await steps.run("lull", sim("--contending --lull"));
     await steps.run("links", sim("--links --seeds 1000"));
     await steps.run("applications", sim("--applications --seeds 500"));
+    await steps.run("subscribing", sim("--subscribing --seeds 300"));
     await steps.run("offline", sim("--offline --seeds 300"));
     await steps.run("administration", sim("--administration --seeds 500"));
     await steps.run("slow", sim("--slow --seeds 300"));
@@ -98,45 +91,11 @@ function nodeAlone() {
   return folder;
 }
 
-/** `test:more` installs Node.js 24 if it is missing. `npm test` needs nothing from a registry, and uses it only if it is there. */
-function node24Path() {
-  const named = process.env.KVORUM_TEST_NODE;
-  if (named !== undefined) return resolve(named);
-  if (mode === "more") spawnSync("bash", ["test/checker.sh", "node24"], { cwd: root, stdio: ["ignore", "ignore", 2] });
-  return join(root, "node_modules/.cache/checkers/node24");
-}
-
-/**
- * The Docker image has Node.js 24, so the whole second tier runs on that. `npm test` uses it only for steps that compute,
- * which take less time on it. Returns a folder with a link to it that is named `node`, or nothing if all steps stay on the
- * Node.js that runs this script.
- */
-function foldersOfNode24() {
-  const named = process.env.KVORUM_TEST_NODE;
-  const isOld = Number.parseInt(process.versions.node) < 24;
-  if (mode === "long" || named === "" || (named === undefined && !isOld)) return [];
-  const node = node24Path();
-  const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
-  if (status !== 0) {
-    if (mode === "short" && named === undefined) return [];
-    console.error(`${node} does not run; set KVORUM_TEST_NODE to the path of a Node.js, or to nothing for this one`);
-    process.exit(2);
-  }
-  console.log(
-    mode === "short"
-      ? `Seeds and most unit tests run on Node.js ${stdout.trim()}, and real processes on ${process.version}.`
-      : `All tests of this tier run on Node.js ${stdout.trim()}.`,
-  );
-  const folder = mkdtempSync(join(scratch, "node24-"));
-  symlinkSync(node, join(folder, "node"));
-  return [folder];
-}
-const node24 = foldersOfNode24();
-const programFolders = mode === "short" ? [nodeAlone()] : [...node24, process.env.PATH];
+const programs = mode === "short" ? nodeAlone() : process.env.PATH;
 
 const env = {
   ...process.env,
-  PATH: [join(root, "node_modules/.bin"), ...programFolders].join(delimiter),
+  PATH: [join(root, "node_modules/.bin"), programs].join(delimiter),
   // What was built runs in a third less time than the sources (vitest.config.ts).
   KVORUM_TEST_BUILT: "1",
   KVORUM_TEST_LONG: mode === "long" ? "1" : undefined,
@@ -146,9 +105,6 @@ const env = {
   npm_config_logs_max: "0",
   npm_config_update_notifier: "false",
 };
-
-/** The environment of the steps that only compute. */
-const faster = { PATH: [...node24, env.PATH].join(delimiter) };
 
 const steps = new Steps({
   file: join(root, `test-results/${mode}.json`),

@@ -50,6 +50,7 @@ it("a request is a span in its caller's trace, with a child for each replica", a
   const env = {
     NODE_OPTIONS: `--require "${join(folder, "telemetry.cjs")}"`,
     OTEL_EXPORTER_OTLP_ENDPOINT: await collectInto(spans),
+    OTEL_EXPORTER_OTLP_PROTOCOL: "http/json",
     OTEL_BSP_SCHEDULE_DELAY: "100",
   };
   const cluster = await Cluster.start({ env: () => env, program: bin });

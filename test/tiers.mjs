@@ -35,10 +35,6 @@ function unitFilesWith(pattern, root) {
 /** The files of packages that replace the global timers. */
 export const filesInFakeTime = (root) => unitFilesWith(/useFakeTimers/, root);
 
-/** The files of packages that work with Node.js's sockets, processes or channels, which differ between its versions. */
-export const filesOnRuntime = (root) =>
-  unitFilesWith(/"node:(https?|net|tls|child_process|worker_threads|diagnostics_channel)"/, root);
-
 /** The files that a run of this tier leaves out. Without a tier, all files run. */
 export function filesOutside(tier, root) {
   return tier === undefined ? [] : testFiles(root).filter((file) => tierOf(root, file) !== tier);

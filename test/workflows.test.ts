@@ -12,8 +12,9 @@ it.for(readdirSync(folder))("actionlint accepts %s", (file, context) => {
   expect(status, stdout + stderr).toBe(0);
 });
 
-it("the second tier installs the Node.js of the Docker image", () => {
+it("the Docker image and the tests have the Node.js that the packages require", () => {
   const textOf = (path: string) => readFileSync(join(import.meta.dirname, path), "utf8");
   const [, shipped] = /^ARG NODE=\S*node:(\d+)/m.exec(textOf("../deploy/Dockerfile"))!;
-  expect(textOf("checker.sh")).toContain(`node${shipped}) node_from_npm ${shipped}.`);
+  expect(JSON.parse(textOf("../package.json")).engines).toEqual({ node: `>=${shipped}` });
+  expect(textOf("../.github/workflows/test.yml")).toContain(`image: node:${shipped}-`);
 });

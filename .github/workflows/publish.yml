@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     # The tests need root rights, for networks and mounts of their own, and Debian's package of Chromium.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --shm-size=1g
     steps:
       - uses: actions/checkout@v7

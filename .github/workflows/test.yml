@@ -28,8 +28,7 @@ jobs:
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.long) && 360 || 60 }}
     # The tests need root rights, for networks and mounts of their own, and Debian's package of Chromium.
     container:
-      # The oldest release of Node.js that Kvorum supports. `.ci/run` adds Node.js 24, the Docker image's, for the second tier.
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --shm-size=1g
     steps:
       - uses: actions/checkout@v7

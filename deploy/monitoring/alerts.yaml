@@ -162,3 +162,25 @@ groups:
         annotations:
           summary: "The link {{ $labels.link }} of {{ $labels.job }} has stopped, or some of its keys are not being replicated"
           description: "`kvorum link list` shows why, and what to do."
+      # A member that is cut off does not hear how far the workers have got, so these take the median of the members.
+      - alert: KvorumSubscriptionLags
+        expr: quantile by (job, bucket, subscription) (0.5, kvorum_subscription_age_seconds) > 600
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "A change has waited {{ $value | humanizeDuration }} for the subscription {{ $labels.subscription }} of {{ $labels.job }}"
+          description: "Its workers are down, or too slow. `kvorum subscriptions` shows its backlog."
+      - alert: KvorumSubscriptionFails
+        expr: quantile by (job, bucket, subscription) (0.5, kvorum_subscription_failing_keys) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The handler of the subscription {{ $labels.subscription }} of {{ $labels.job }} keeps failing"
+          description: "`kvorum subscriptions` shows the keys, and their errors."
+      - alert: KvorumSubscriptionAbandoned
+        expr: min by (job, bucket, subscription) (kvorum_subscription_idle_ratio) > 0.5
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "No worker runs the subscription {{ $labels.subscription }} of {{ $labels.job }}, so it will end or has ended"
+          description: "Start a worker, or delete it. `kvorum subscriptions` shows when it ends."

@@ -19,6 +19,7 @@ const ROWS = [
   ["Connections", /^kvorum_(http|peer|websocket)/],
   ["Process", /^(process|nodejs)_/],
   ["Links", /^kvorum_link/],
+  ["Subscriptions", /^kvorum_subscription/],
   ["Other", /./],
 ];
 /** Gauges of prom-client with the names of counters. They stay for those who use them; the metrics without `_total` have the same numbers. */
@@ -55,6 +56,10 @@ function queriesOf({ name, type }) {
   if (name === "kvorum_link_state")
     return [{ expr: `max by (job, link, state) (${own}) > 0`, legendFormat: "{{link}} {{state}}" }];
   if (name.startsWith("kvorum_link_")) return [{ expr: `max by (job, link) (${own})`, legendFormat: "{{link}}" }];
+  if (name.startsWith("kvorum_subscription_")) {
+    const across = name.endsWith("backlog_keys") ? "sum" : "max";
+    return [{ expr: `${across} by (job, bucket, subscription) (${own})`, legendFormat: "{{bucket}} {{subscription}}" }];
+  }
   // Every member reports on every member, so the mean is the share of those that find it slow.
   if (name === "kvorum_member_slow") return [{ expr: `avg by (job, member) (${own})`, legendFormat: "{{member}}" }];
   if (type !== "histogram") {

@@ -16,7 +16,7 @@ import {
   type MemoryShare,
 } from "@kvorum/core";
 import type { Command, Option } from "commander";
-import { errorOf, type KvorumErrorCode } from "../../packages/client/dist/errors.js";
+import { errorOf, type KvorumErrorCode } from "../../packages/client/dist/base/errors.js";
 import { Cli } from "../../packages/server/dist/cli/cli.js";
 import { examples } from "../../packages/server/dist/cli/examples.js";
 import { exitCodes } from "../../packages/server/dist/cli/exit.js";
@@ -29,6 +29,7 @@ import { problemKinds } from "../../packages/server/dist/api/rest/problem.js";
 import { addCertificateMetrics } from "../../packages/server/dist/observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../../packages/server/dist/observability/metrics/disk-metrics.js";
 import { addLinkMetrics } from "../../packages/server/dist/observability/metrics/link-metrics.js";
+import { addSubscriptionMetrics } from "../../packages/server/dist/observability/metrics/subscription-metrics.js";
 import { addApiMetrics } from "../../packages/server/dist/observability/metrics/api-metrics.js";
 import { addMemoryMetrics } from "../../packages/server/dist/observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
@@ -267,7 +268,7 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "indexPathsMax",
     "indexesBytesMax",
     "indexStringBytesMax",
-    "indexElementsMax",
+    "indexDocumentBytesMax",
     "workerTimeoutMs",
     "mergeViewBytesMax",
     "conflictVerdictsMax",
@@ -383,6 +384,7 @@ function metrics(): string[] {
   const { registry } = new NodeMetrics(unused, false, unused);
   addCertificateMetrics(registry, unused);
   addLinkMetrics(registry, () => []);
+  addSubscriptionMetrics(registry, () => []);
   addDiskMetrics(registry, "");
   addPeerMetrics(registry, unused, 0);
   addWebSocketMetrics(registry, unused);
@@ -425,10 +427,14 @@ const clientErrors: Readonly<Record<Exclude<KvorumErrorCode, FailureCode>, reado
     "ConflictError",
     "The resolver left the conflict for a person to resolve; the error contains `siblings` and `context`",
   ],
+  "context-used": ["ValidationError", "A different save has already used this context"],
   "resolver-failed": ["ResolverError", "The resolver threw or returned undefined; the siblings remain"],
   unresolved: ["KvorumError", "The application read `value` from a bucket that has no resolver"],
-  "bad-value": ["ValidationError", "The codec or its schema rejected the value"],
   "session-not-met": ["KvorumError", "No reachable replica has all the versions that the session has already seen"],
+  "subscription-restarted": [
+    "KvorumError",
+    "The bucket may have lost data, so all keys come again; a subscription's `onError` gets this",
+  ],
   "lock-lost": [
     "KvorumError",
     "The lock could not be renewed in time, or its key was changed; this is the abort reason of the lock's " +

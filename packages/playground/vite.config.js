@@ -34,7 +34,7 @@ export default {
   resolve: {
     // From the sources, so that nothing has to be built first.
     alias: {
-      "#platform": inPackages("client/src/platform/web.ts"),
+      "#platform": inPackages("client/src/base/platform/web.ts"),
       // The rest of this entry is for Node.js.
       "@kvorum/client/internal": inPackages("client/src/base/primitives.ts"),
       "@kvorum/core/client": inPackages("core/src/client.ts"),

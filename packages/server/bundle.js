@@ -22,7 +22,7 @@ const common = {
   bundle: true,
   format: "esm",
   platform: "node",
-  target: "node20",
+  target: "node26",
   logLevel: "warning",
 };
 /** CommonJS packages call `require` for modules of Node.js. */
@@ -37,6 +37,9 @@ const withoutFolder = {
     }));
     onLoad({ filter: /workers[\\/]program\.js$/ }, () => ({
       contents: "export const workerProgram = new URL(import.meta.url);",
+    }));
+    onLoad({ filter: /json-schema[\\/]libraries\.js$/ }, () => ({
+      contents: `export const loadAjv = () => require("ajv/dist/2020.js"), loadRegexpp = () => require("@eslint-community/regexpp");`,
     }));
     // Native code, which must be installed for the machine.
     const refusal = "this file has no engine lmdb: install the package kvorum for it";
@@ -118,6 +121,7 @@ if (process.argv.includes("--one-file")) {
     entryPoints: [pathOf("dist/testing/dynamodb-thread.js")],
     outfile: pathOf("dist/bundle/dynamodb-thread.cjs"),
     format: "cjs",
+    define: { "import.meta.url": "__filename" },
     // Parsing is the largest part of the start.
     minifyWhitespace: true,
     minifySyntax: true,

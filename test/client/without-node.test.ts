@@ -38,7 +38,7 @@ test.each([
   ["import", "node"],
 ])("the conditions %s choose the platform %s", async (conditions, platform) => {
   const options = { platform: "neutral", packages: "external", conditions: conditions.split(" ") } as const;
-  expect(await bundled('export * from "#platform";', options)).toContain(`dist/platform/${platform}.js`);
+  expect(await bundled('export * from "#platform";', options)).toContain(`dist/base/platform/${platform}.js`);
 });
 
 test("it loads without timers and random numbers, as edge workers demand, and runs with a page's globals", async () => {
@@ -72,7 +72,8 @@ test("it loads without timers and random numbers, as edge workers demand, and ru
   isLoaded = true;
   const program = `(async ({ openFake, checkResolver, resolvers, counter, msgpack, text }) => {
     const kv = await openFake({ timeout: 120_000 });
-    const notes = kv.documents("notes", { bigint: true, tll: 1 });
+    const notes = kv.documents("notes", { bigint: true });
+    await notes.get("a", { tll: 1 });
     await kv.injectConflict(notes, "a", [{ a: 2, b: 1 }, { a: 1, b: 2n ** 60n }], { ancestor: { a: 1, b: 1 } });
     const { value, context } = await notes.update("a", (note) => ({ ...note, c: "é" }));
     await notes.put("a", value, { context });

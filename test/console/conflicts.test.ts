@@ -121,9 +121,8 @@ test("I1245: beside a delete, the page shows what the edit has changed", async (
   await visit("/conflicts/orders/8");
   await page.getByRole("heading", { name: "Changes that the delete has not seen" }).waitFor();
   expect((await page.locator(".raced-edit dl > div").allTextContents()).toSorted()).toEqual([
-    "/gifttrueremoved",
     '/noteadded:"<b>late</b>"',
-    "/total30changed to32",
+    "/totalchanged to32",
   ]);
   await opened.check();
   await writer().http.delete(key);
@@ -334,13 +333,14 @@ test.each([
   await page.getByRole("textbox", { name: "Value" }).fill("person");
   await http.put(key, "program", { "kvorum-context": String(headers["kvorum-context"]), "kvorum-writer": "sync" });
   if (conflicts === "lww") {
-    await page.getByText("yours replaces the newer value").waitFor();
+    await page.getByText("yours replaces the newer one").waitFor();
     await opened.picture("edit-changed-meanwhile");
     await opened.check();
   }
   await press(/^Save/, `Saved ${bucket}/k`);
   expect(await valuesOf(key)).toEqual(saved);
-  await press(/Undo/, /^(Undone|Can't undo: sync has changed this key since$)/);
+  if (conflicts === "lww") await press(/Undo/, /^Undone/);
+  else await page.getByText("It can't be undone, because it was concurrent with another write").waitFor();
   expect(await valuesOf(key)).toEqual(undone);
 });
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { openConsole } from "../support/browser.js";
 import type { Cluster } from "../support/cluster.js";
-import { until } from "../support/until.js";
+import { DEADLINE_MS, until } from "../support/until.js";
 import { overtake } from "./scenes.js";
 
 export function testDataPage(cluster: () => Cluster): void {
@@ -60,7 +60,7 @@ export function testDataPage(cluster: () => Cluster): void {
     await page.getByRole("textbox", { name: "Path 1" }).fill("addresses");
     await page.getByRole("combobox", { name: "Rule 1" }).selectOption("by");
     await page.getByRole("textbox", { name: "Field 1" }).fill("kind");
-    await page.getByLabel("each version records").selectOption("paths");
+    await page.getByLabel("each version records").selectOption("values");
     await page.getByRole("button", { name: "Save settings" }).click();
     await page.getByText('"addresses" is not a JSON Pointer').waitFor();
     await opened.check();
@@ -68,8 +68,31 @@ export function testDataPage(cluster: () => Cluster): void {
     await page.getByRole("button", { name: "Save settings" }).click();
     await page.getByText("Merges /addresses by kind.").waitFor();
     const settings = await cluster().node(0).http.json("/v1/buckets/profiles");
-    expect(settings).toMatchObject({ merge: { "/addresses": { by: "kind" } }, changes: "paths" });
+    expect(settings).toMatchObject({ merge: { "/addresses": { by: "kind" } }, changes: "values" });
     await page.context().close();
+  });
+
+  test("I1781: a schema is set and shown, and a refusal names its field", async () => {
+    await cluster().node(0).http.put("/v1/kv/checked/lamp", '{"stock":1}', { "content-type": "application/json" });
+    const opened = await openConsole(cluster().node(0), "/data/checked");
+    const { page } = opened;
+    await page.getByRole("button", { name: "Settings…" }).click();
+    await page.getByRole("dialog").getByText("Schema", { exact: true }).click();
+    for (const keyword of ["minimun", "minimum"]) {
+      await page.getByLabel("A JSON Schema").fill(`{"properties":{"stock":{"${keyword}":0}}}`);
+      await page.getByRole("button", { name: "Save settings" }).click();
+      if (keyword === "minimun") await page.getByText('the keyword "minimun"').waitFor();
+    }
+    await expect.poll(() => page.getByRole("dialog").allTextContents(), { timeout: DEADLINE_MS }).toEqual([]);
+    await page.getByText("The nodes check each write").click();
+    await page.getByRole("link", { name: "lamp" }).click();
+    await page.getByRole("textbox", { name: "Value" }).fill('{"stock":-1}');
+    await page.getByRole("button", { name: /^Save/ }).click();
+    expect(await page.getByRole("list", { name: "Refused fields" }).textContent()).toBe("/stock must be >= 0");
+    await opened.check();
+    await opened.picture("schema");
+    await page.context().close();
+    await cluster().node(0).http.delete("/v1/buckets/checked");
   });
 
   test("a consistent bucket is made, and an edit there replaces only a version that was shown", async () => {

@@ -9,6 +9,7 @@ import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
 import { DEADLINE_MS } from "../support/until.js";
 import { testDataPage } from "./data-page.js";
+import { testEditing } from "./editing.js";
 import { fillSample } from "./sample.js";
 import { scenes } from "./scenes.js";
 import { testTablePages } from "./table-pages.js";
@@ -58,6 +59,7 @@ test.each(all)("$name, $title", async ({ name, at, shows, look, first }) => {
 // They share this cluster and browser, which take longer to start than most tests take to run.
 testDataPage(cluster);
 testTablePages(cluster);
+testEditing(cluster);
 
 // The last test, because it kills members.
 test("the verdict follows a member that dies, and is withdrawn when the console's own node does (I301)", async () => {

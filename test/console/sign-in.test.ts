@@ -83,3 +83,32 @@ test("after its token is revoked or has expired, the console says so and waits q
   await page.getByText("expired").waitFor();
   await expectQuiet(page);
 });
+
+test("nothing that one token has fetched or drafted is shown to the next, and the page names its token", async () => {
+  const { http } = cluster().node(0);
+  for (const note of ["SECRET 1", "SECRET 2"]) await http.put("/v1/kv/diaries/ada", JSON.stringify({ note }));
+  const opened = await openConsole(cluster().node(0), "/conflicts");
+  const { page } = opened;
+  const everything = async () =>
+    (await page.content()) + (await page.evaluate<string>("JSON.stringify([localStorage, sessionStorage])"));
+  const chooseAs = async (name: string): Promise<void> => {
+    await signIn(page, await createToken(name, { rights: ["observe", "read", "list", "write"] }));
+    await page.locator(".signed-in").getByText(name).waitFor();
+    await page.getByRole("radio", { name: /note of version A/ }).click();
+    await until("the draft is stored", async () => (await page.evaluate<number>("localStorage.length")) > 0);
+  };
+
+  await chooseAs("doctor");
+  await opened.picture("signed-in");
+  await opened.check();
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByLabel("Token").waitFor();
+  expect(await everything()).not.toMatch(/SECRET|diaries|kvorum_\w{20}/);
+
+  await chooseAs("nurse");
+  await http.delete("/v1/tokens/nurse");
+  await page.getByText("Your token has expired or was revoked").waitFor();
+  await signIn(page, await createToken("clerk", { rights: ["read", "list"], buckets: ["bills"] }));
+  await page.locator(".signed-in").getByText("clerk").waitFor();
+  expect(await everything()).not.toContain("SECRET");
+});

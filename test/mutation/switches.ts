@@ -1,6 +1,6 @@
 /** Runs before each test file in the second pass: switches mutants on, and logs which of them and which tests were reached. */
 import { appendFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, inject } from "vitest";
 import type { Times } from "./judge.js";
 import { startWatchdog } from "./watchdog.js";

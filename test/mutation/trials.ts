@@ -3,7 +3,7 @@
  * same process with those that it has reached. That is much quicker than a process for each mutant.
  */
 import { appendFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, inject } from "vitest";
 import { getFn, setFn } from "vitest/suite";
 import { startWatchdog } from "./watchdog.js";

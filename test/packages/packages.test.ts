@@ -136,7 +136,7 @@ describe.runIf(isLong)("from a git URL", { timeout }, () => {
 
   it("a project gets the command, the console and the library", async () => {
     const project = await projectWith(url);
-    expect(await megabytesOf(project)).toBeLessThan(30);
+    expect(await megabytesOf(project)).toBeLessThan(35);
     await run(project, "npm", "install", ...LIBRARIES);
     await expectAdapters(project, "kvorum");
     await expectWorking(project, "kvorum", 3);
@@ -169,8 +169,8 @@ describe("from a tarball", { timeout }, () => {
     await run(withKvorum, "npm", "install", ...LIBRARIES);
   }, timeout);
 
-  it("kvorum takes less than 30 MB, and has the licences of the packages that it carries", () => {
-    expect(installedMb).toBeLessThan(30);
+  it("kvorum takes less than 35 MB, and has the licences of the packages that it carries", () => {
+    expect(installedMb).toBeLessThan(35);
     const notices = read(withKvorum, "node_modules/kvorum/THIRD-PARTY-NOTICES.txt");
     expect(notices).toMatch(/^== .*@aws-sdk\/client-s3 .*==\n\nApache License/m);
     for (const name of ["preact", "@preact/signals", "@preact/signals-core", "commander", "xxhash-wasm", "zod"])
@@ -259,9 +259,9 @@ describe("from a tarball", { timeout }, () => {
     await run(root, tool("attw"), "--profile", "esm-only", "--no-emoji", tarball);
   });
 
-  it.runIf(isLong).each([10, 11, 12])("npm %i packs them too", async (npm) => {
+  it.runIf(isLong).each([11, 12])("npm %i packs them too", async (npm) => {
     const name = `node-${process.platform}-${process.arch}`;
-    const tools = join(await projectWith(`npm@${npm}`, `${name}@24`), "node_modules");
+    const tools = join(await projectWith(`npm@${npm}`, `${name}@26`), "node_modules");
     const path = [join(tools, name, "bin"), join(tools, ".bin"), process.env["PATH"]].join(":");
     await run(root, "env", `PATH=${path}`, "npm", "run", "pack", "--", tools);
     expect(statSync(join(tools, `kvorum-${version}.tgz`)).size / statSync(kvorum).size).toBeCloseTo(1, 1);

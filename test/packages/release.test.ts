@@ -79,17 +79,19 @@ it("npm run release gives all packages one version, and the changelog a heading"
   expect((await release("9.2.0")).said).toContain("nothing under Unreleased");
 
   // A change of the protocol raises the version long before the release.
-  const frame = "packages/core/src/wire/frame.ts";
+  const protocol = "packages/core/src/wire/protocol.ts";
   const table = "test/upgrade/versions.json";
   const python = "clients/python/src/kvorum/__init__.py";
   expect(read(root, python)).toContain(`__version__ = "${String(before)}"`);
-  for (const file of [frame, table, python]) {
+  for (const file of [protocol, table, python]) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     copyFileSync(join(root, file), join(folder, file));
   }
+  writeFileSync(join(folder, "README.md"), "npm install kvorum-9.1.0.tgz");
   expect((await release("9.2.0 --later")).status).toBe(0);
-  expect(read(folder, frame)).toContain('RELEASE = "9.2.0"');
+  expect(read(folder, protocol)).toContain('RELEASE = "9.2.0"');
   expect(read(folder, python)).toContain('__version__ = "9.2.0"');
+  expect(read(folder, "README.md")).toContain("kvorum-9.2.0.tgz");
   expect(JSON.parse(read(folder, table)).at(-1).version).toBe("9.2.0");
   expect(read(folder, "CHANGELOG.md")).not.toContain("9.2.0");
   writeFileSync(join(folder, "CHANGELOG.md"), "## [Unreleased]\n- Another thing.\n");

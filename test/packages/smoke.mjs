@@ -56,6 +56,5 @@ await script.arrayBuffer();
 await kv.close();
 await cluster.close();
 
-// `require` can load ESM from Node.js 20.19 on.
 assert.equal(typeof createRequire(import.meta.url)("@kvorum/client").connect, "function");
 console.log(`works on Node ${process.version}`);

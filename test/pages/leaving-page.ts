@@ -1,5 +1,5 @@
 /** The page of leaving.test.ts. Nothing in it saves by itself within a test, so only the page's end can send a change. */
-import { connect, type Documents, type Editor, type Kvorum } from "@kvorum/client";
+import { connect, type Documents, type Editor, type Kvorum, type ListEditor } from "@kvorum/client";
 import { useEditor, type EditorState } from "@kvorum/client/react";
 import { KvorumProvider } from "@kvorum/client/yjs";
 import { createElement } from "react";
@@ -29,6 +29,8 @@ class LeavingPage {
   kv!: Kvorum;
   readonly editors: Editor<Note>[] = [];
   hook: EditorState<Note> | undefined;
+  list: ListEditor<Note> | undefined;
+  provider: KvorumProvider | undefined;
   readonly doc = new Y.Doc();
 
   async connect(urls: string[], token: string): Promise<void> {
@@ -55,7 +57,20 @@ class LeavingPage {
   }
 
   async share(key: string): Promise<void> {
-    await new KvorumProvider(this.kv, "texts", key, this.doc).whenSynced;
+    this.provider = new KvorumProvider(this.kv, "texts", key, this.doc);
+    await this.provider.whenSynced;
+  }
+
+  async editAll(key: string): Promise<void> {
+    this.list = this.kv.documents<Note>("texts").collection(key).editAll({ delay: "1m" });
+    await until(() => this.list?.status === "saved");
+  }
+
+  paste(kind: "edit" | "editAll" | "share", length: number): void {
+    const text = "x".repeat(length);
+    if (kind === "edit") this.type(text);
+    else if (kind === "editAll") this.list?.set("a", { text });
+    else this.doc.getText().insert(0, text);
   }
 
   /** Adds to the text of each editor, and counts that. */

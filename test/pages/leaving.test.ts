@@ -183,6 +183,28 @@ it("I1491: a page that lives on after pagehide, as in the back/forward cache, go
   await soon("the editor", () => page.evaluate(() => app.editors[0]?.value)).toMatchObject({ text: "abcd", n: 14 });
 });
 
+it.each(["edit", "editAll", "share"] as const)(
+  "I1494: %s lets the browser ask before it leaves a change that is too large for the last save",
+  async (kind) => {
+    const relay = await relayed();
+    const page = await open([relay.url]);
+    const key = await created();
+    await page.evaluate(([kind, key]) => app[kind](key), [kind, key] as const);
+    // A browser asks only a user who has done something on the page.
+    await page.mouse.click(200, 200);
+    relay.hold();
+    await page.evaluate((kind) => app.paste(kind, 300_000), kind);
+    const asked: string[] = [];
+    page.removeAllListeners("dialog").on("dialog", (dialog) => void (asked.push(dialog.type()), dialog.dismiss()));
+    await page.evaluate(() => void setTimeout(() => location.assign("/next")));
+    await soon("the question", async () => asked).toEqual(["beforeunload"]);
+    relay.release();
+    await page.evaluate(() => Promise.all([...app.editors, app.list, app.provider].map(async (each) => each?.flush())));
+    await ends["a link"](page);
+    expect(asked).toHaveLength(1);
+  },
+);
+
 it("I1494: useEditor listens to beforeunload only while something is unsaved, and nothing listens to unload", async () => {
   const page = await open();
   const key = await created();

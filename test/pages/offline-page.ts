@@ -3,6 +3,8 @@ import { connect, type Kvorum, type ListItem } from "@kvorum/client";
 import { useListEditor, type ListEditorState } from "@kvorum/client/react";
 import { createElement, memo, StrictMode } from "react";
 import { createRoot } from "react-dom/client";
+import { indexedDbStore } from "../../packages/client/src/editing/offline/indexed-db.js";
+import { STORE_CASES } from "../../packages/client/test/offline/store-suite.js";
 
 export interface Dish {
   readonly cook?: string;
@@ -32,6 +34,8 @@ class OfflinePage {
   grant = "";
   /** The sort keys of the rows that React has rendered. */
   readonly rendered = new Set<string>();
+  /** Set by each render with a change that is not kept. */
+  wasAtRisk = false;
 
   async open({ url, party, grant, offline }: Visit): Promise<void> {
     this.grant = grant;
@@ -39,6 +43,7 @@ class OfflinePage {
     const dishes = this.kv.documents<Dish>("dishes", { ordered: true, merge: { "/portions": "sum" } });
     const List = () => {
       this.list = useListEditor(dishes.collection(party));
+      this.wasAtRisk ||= !this.list.isKept;
       return this.list.items.map((item) => createElement(Row, { key: item.sort, item }));
     };
     createRoot(document.body).render(createElement(StrictMode, null, createElement(List)));
@@ -46,6 +51,10 @@ class OfflinePage {
 
   add(sort: string, portions: number, fields: Partial<Dish> = {}): void {
     this.list?.set(sort, (dish) => ({ ...dish, ...fields, portions: (dish?.portions ?? 0) + portions }));
+  }
+
+  runStoreCase(name: string): Promise<unknown> | undefined {
+    return STORE_CASES[name]?.run(indexedDbStore(name));
   }
 
   get state() {

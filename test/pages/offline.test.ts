@@ -11,6 +11,7 @@ import { build } from "esbuild";
 import { startCluster, type LocalCluster } from "kvorum/testing";
 import type { BrowserContext, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { STORE_CASES } from "../../packages/client/test/offline/store-suite.js";
 import { looks, openPage, openProfile, useBrowser } from "../support/browser.js";
 import { kvorum } from "../support/program.js";
 import { DEADLINE_MS } from "../support/until.js";
@@ -26,7 +27,7 @@ let admin: Kvorum;
 let asBob: Kvorum;
 let origin: string;
 let script: string;
-let grants: Record<"ada" | "bob", string>;
+let grants: Record<"ada" | "bob" | "reader", string>;
 let parties = 0;
 const server = createServer(({ url }, response) => {
   response.setHeader("content-type", url === "/app.js" ? "text/javascript" : "text/html");
@@ -51,9 +52,9 @@ beforeAll(async () => {
   const args = `token create app --grants --right read,write --bucket dishes --json --url ${cluster.urls[0]}`;
   const { stdout } = await kvorum(args.split(" "), { env: { KVORUM_TOKEN: String(cluster.token) } });
   const { grantKey } = JSON.parse(stdout) as { grantKey: string };
-  const grantOf = (user: string) =>
-    signGrant(grantKey, { user, ttl: "1h", allow: [{ bucket: "dishes", prefix: "", rights: ["read", "write"] }] });
-  grants = { ada: await grantOf("ada"), bob: await grantOf("bob") };
+  const grantOf = (user: string, rights: ("read" | "write")[] = ["read", "write"]) =>
+    signGrant(grantKey, { user, ttl: "1h", allow: [{ bucket: "dishes", prefix: "", rights }] });
+  grants = { ada: await grantOf("ada"), bob: await grantOf("bob"), reader: await grantOf("ada", ["read"]) };
   asBob = await cluster.connect({ token: grants.bob, timeout: "30s" });
 }, 180_000);
 afterAll(async () => {
@@ -139,7 +140,7 @@ const copies = (page: Page) =>
       const database = await resultOf(indexedDB.open("potluck/ada"));
       const keys = await resultOf(database.transaction("kvorum").objectStore("kvorum").getAllKeys());
       database.close();
-      return keys.filter((key) => /^kvorum\/(copy|list)\//.test(key as string)).length;
+      return keys.filter((key) => /kvorum\/(copy|list)\//.test(key as string)).length;
     }),
   );
 
@@ -148,6 +149,12 @@ async function loaded(page: Page): Promise<Page> {
   await copies(page).toBe(4);
   return page;
 }
+
+it("the store in IndexedDB does what every offline store must", SLOW, async () => {
+  const page = await newTab();
+  for (const [name, { expected }] of Object.entries(STORE_CASES))
+    expect(await page.evaluate((each) => app.runStoreCase(each), name), name).toEqual(expected);
+});
 
 it("I1650: two tabs edit offline, reload and end with their browser, and each change counts once", SLOW, async () => {
   const { visit, bob, stored, goOffline, goOnline } = await newParty();
@@ -258,33 +265,94 @@ it("I1651: a full store is reported, and the change that it has kept counts once
   await stored().toMatchObject({ salad: { portions: 11 } });
 });
 
-it("I1651: a page goes on after the browser has evicted its store", SLOW, async () => {
+it("I1777: a page writes everything again after the browser has cleared its store", SLOW, async () => {
   const { visit, stored, goOffline, goOnline } = await newParty();
   const page = await loaded(await visit(await newTab()));
+  goOffline();
+  await add(page, "salad", 1);
+  await state(page).toMatchObject({ status: "unsaved", isKept: true });
   const devTools = await page.context().newCDPSession(page);
+  await page.evaluate(() => (app.wasAtRisk = false));
   await devTools.send("Storage.clearDataForOrigin", { origin, storageTypes: "indexeddb" });
-  goOffline();
-  await add(page, "salad", 1);
+  await soon("whether the page has noticed", () => page.evaluate(() => app.wasAtRisk)).toBe(true);
   await state(page).toMatchObject({ status: "unsaved", isKept: true });
+  await copies(page).toBe(4);
+  await visit(page);
+  await shown(page).toEqual({ ...DISHES, salad: { portions: 1 } });
   goOnline();
-  await stored().toMatchObject({ salad: { portions: 1 } });
-});
-
-it("I1646: changes wait while the token function returns another user's grant", SLOW, async () => {
-  const { visit, stored, goOffline, goOnline } = await newParty();
-  const page = await loaded(await visit(await newTab()));
-  goOffline();
-  await add(page, "salad", 1);
-  await state(page).toMatchObject({ status: "unsaved", isKept: true });
-  await page.goto("about:blank");
-  goOnline();
-  await visit(page, { grant: grants.bob });
-  await state(page).toMatchObject({ status: "unsaved", code: "unauthorized", message: expect.stringContaining("ada") });
-  await stored().toEqual(DISHES);
-  await page.evaluate((grant) => void (app.grant = grant), grants.ada);
-  await unsaved(page).toBe(0);
   await stored().toEqual({ ...DISHES, salad: { portions: 1 } });
 });
+
+it("I1778: after an erase, the user's other tab stores nothing", SLOW, async () => {
+  const { visit, bob, stored } = await newParty();
+  const leaving = await loaded(await visit(await newTab()));
+  const staying = await loaded(await visit(await leaving.context().newPage()));
+  await leaving.evaluate(() => app.kv.offline.erase());
+  await bob.patch("soup", { cook: "Bob" });
+  await add(staying, "salad", 1);
+  await stored().toMatchObject({ salad: { portions: 1 } });
+  await state(staying).toMatchObject({ status: "saved", dishes: { soup: { cook: "Bob" } } });
+  await unsaved(staying).toBe(0);
+  await copies(staying).toBe(0);
+});
+
+it("I1778: a page on plain HTTP can sign out", SLOW, async () => {
+  const { visit } = await newParty();
+  const page = await newTab();
+  // As on an origin that is neither HTTPS nor this machine.
+  await page.addInitScript(() => {
+    Object.defineProperty(globalThis, "isSecureContext", { value: false });
+    Reflect.deleteProperty(Navigator.prototype, "locks");
+  });
+  await visit(page);
+  await state(page).toMatchObject({ code: "storage-failed", dishes: DISHES });
+  await page.evaluate(() => app.kv.offline.erase());
+  await unsaved(page).toBe(0);
+});
+
+it("I1779: a tab lists the change that was refused in another, and discards it there", SLOW, async () => {
+  const { visit, stored, goOffline, goOnline } = await newParty();
+  const page = await loaded(await visit(await newTab()));
+  goOffline();
+  await add(page, "salad", 1);
+  await state(page).toMatchObject({ status: "unsaved", isKept: true });
+  await visit(page, { grant: grants.reader });
+  goOnline();
+  await state(page).toMatchObject({ status: "unsaved", code: "forbidden" });
+
+  const other = await visit(await page.context().newPage(), { grant: grants.reader });
+  const pending = async () =>
+    (await app.kv.offline.pending()).map(({ error, ...entry }) => ({ ...entry, code: error?.code }));
+  await soon("the pending changes", () => other.evaluate(pending)).toEqual([
+    { bucket: "dishes", key: expect.any(String), sort: "salad", value: { portions: 1 }, code: "forbidden" },
+  ]);
+  await other.evaluate(async () => app.kv.offline.discard((await app.kv.offline.pending())[0]!));
+  await state(page).toMatchObject({ status: "saved", dishes: DISHES });
+  await unsaved(page).toBe(0);
+  await stored().toEqual(DISHES);
+});
+
+it(
+  "I1772: another user of the browser sees neither the copies nor the changes, which wait for their own",
+  SLOW,
+  async () => {
+    const { visit, stored, goOffline, goOnline } = await newParty();
+    const page = await loaded(await visit(await newTab()));
+    goOffline();
+    await add(page, "salad", 1);
+    await state(page).toMatchObject({ status: "unsaved", isKept: true });
+    await page.goto("about:blank");
+    await visit(page, { grant: grants.bob });
+    await state(page).toMatchObject({ status: "loading", code: "unreachable" });
+    await shown(page).toEqual({});
+    goOnline();
+    await state(page).toMatchObject({ status: "saved", dishes: DISHES });
+    await unsaved(page).toBe(0);
+    await stored().toEqual(DISHES);
+    await visit(page);
+    await stored().toEqual({ ...DISHES, salad: { portions: 1 } });
+  },
+);
 
 it("I1652: without the option nothing is stored on the device, and a keystroke renders one row", SLOW, async () => {
   const { visit, stored } = await newParty();

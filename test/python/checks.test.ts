@@ -1,7 +1,8 @@
 // tier: more
 /** The Python client passes its own tests, its linter and its type checker. */
+import { join } from "node:path";
 import { it } from "vitest";
-import { run, tool } from "./tools.js";
+import { clientFolder, run, tool } from "./tools.js";
 
 it("ruff accepts the source and the tests", async () => {
   await run(await tool("ruff"), ["check", "--no-cache", "."]);
@@ -14,4 +15,13 @@ it("I1617: mypy --strict accepts the source, and finds the mistakes in tests/typ
 
 it("pytest passes", async () => {
   await run(await tool("python"), ["-m", "pytest", "-q", "-p", "no:cacheprovider"]);
+});
+
+it("the FastAPI shop passes its tests", async () => {
+  const env = { PYTHONPATH: join(clientFolder, "src"), PYTHONDONTWRITEBYTECODE: "1" };
+  const shop = join(clientFolder, "../../examples/python-shop");
+  const config = ["--no-cache", "--config", join(clientFolder, "pyproject.toml")];
+  await run(await tool("ruff"), ["check", ...config, shop]);
+  await run(await tool("ruff"), ["format", ...config, "--diff", shop]);
+  await run(await tool("python"), ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "kvorum.testing"], shop, env);
 });

@@ -49,7 +49,7 @@ print(importlib.resources.files(kvorum).joinpath("py.typed").is_file(), "site-pa
 
 it("I1618: the guide installs it from a git URL, and its program prints what it promises", async () => {
   expect(new Set(blocks.map(([, language]) => language))).toEqual(new Set(["sh", "python"]));
-  expect(codeIn("sh")).toMatch(/^pip install "git\+file:[^\n]*#subdirectory=clients\/python"\n$/);
+  expect(codeIn("sh")).toMatch(/^pip install "git\+file:[^\n]*#subdirectory=clients\/python" pydantic\n$/);
   const shell = await project("from-git");
   await shell(codeIn("sh"));
   const program = codeIn("python").replaceAll(

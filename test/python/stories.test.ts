@@ -61,6 +61,42 @@ const stories: Record<string, { readonly play: Story; readonly ends: unknown }> 
       { value: { title: "Milan", items: ["lamp", "book", "pen"] }, conflicts: [] },
     ],
   },
+  transfers: {
+    async play(ada, bob, bucket, meanwhile) {
+      await both(ada, bob, (writer) => writer.transfer(bucket, 1));
+      await meanwhile();
+      for (const amount of [10, 100]) await both(ada, bob, (writer) => writer.transfer(bucket, amount));
+      return bob.transfer(bucket, 0);
+    },
+    ends: [-222, 222],
+  },
+  pages: {
+    async play(ada, bob, bucket, meanwhile) {
+      await both(ada, bob, (writer) => writer.open(bucket, { indexes: { byN: { paths: ["/n"] } } }));
+      await ada.load([5, 3, 1, 4, 2]);
+      const [first, cursor] = await ada.page(2, null);
+      await meanwhile();
+      return [first, (await bob.page(5, cursor))[0]];
+    },
+    ends: [
+      ["k1", "k2"],
+      ["k3", "k4", "k5"],
+    ],
+  },
+  model: {
+    async play(ada, bob, bucket, meanwhile) {
+      await both(ada, bob, (writer) => writer.open(bucket, { merge: { "/stock": "sum", "/credits": "sum" } }));
+      await ada.save("lamp", { count: 5, tier: 2 });
+      await both(ada, bob, (writer) => writer.migrate());
+      await both(ada, bob, (writer) => writer.read("lamp"));
+      await ada.save("lamp", { stock: 4, credits: 99 });
+      await meanwhile();
+      await bob.save("lamp", { stock: 5, credits: 99 });
+      await bob.open(bucket, {});
+      return bob.read("lamp");
+    },
+    ends: { value: { stock: 4, credits: 98, tier: 2 }, conflicts: [] },
+  },
   watch: {
     async play(ada, bob, bucket, meanwhile) {
       await both(ada, bob, (writer) => writer.open(bucket, {}));
@@ -125,6 +161,26 @@ it.for(Object.entries(faults).map(([name, begin], round) => ({ name, begin, roun
     expect(await Promise.all(results)).toEqual(plays.map(({ story, cast, ends }) => [story, ...cast, ends]));
   },
 );
+
+it("I1782: Python's update gets its turn while two TypeScript clients keep updating the document", async () => {
+  const { nodes } = cluster();
+  await cluster().settled();
+  const [python, ...others] = await Promise.all([
+    writers.python(nodes, "py"),
+    writers.typescript(nodes, "a"),
+    writers.typescript(nodes, "b"),
+  ]);
+  onTestFinished(async () => void (await Promise.all([python, ...others].map((writer) => writer.close()))));
+  for (const writer of [python, ...others]) await writer.open("busy", { initial: {}, merge: { "/*": "sum" } });
+  const over = new AbortController();
+  const busy = others.map(async (writer) => {
+    while (!over.signal.aborted) await writer.update("k", "theirs", 1);
+  });
+  for (let count = 0; count < 20; count++) await python.update("k", "own", 1);
+  over.abort();
+  await Promise.all(busy);
+  expect((await python.read("k"))?.value["own"]).toBe(20);
+});
 
 /** The result makes its callers wait until `count` of them have come, and `action` has then finished. */
 function barrier(count: number, action: () => Promise<void>): () => Promise<void> {

@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { isDeepStrictEqual } from "node:util";
-import { connect, type Document } from "../../packages/client/src/index.js";
+import { z } from "zod";
+import { connect, type Document, type Transaction } from "../../packages/client/src/index.js";
 import type { KvorumNode } from "../support/node.js";
 import { clientFolder, tool } from "./tools.js";
 
@@ -14,6 +15,7 @@ export type Value = Record<string, unknown>;
 export interface Model {
   readonly initial?: Counts;
   readonly merge?: Record<string, "sum">;
+  readonly indexes?: Record<string, { paths: string[] }>;
 }
 
 /** clients/python/tests/writer.py has the same steps. */
@@ -31,6 +33,14 @@ export interface Writer {
   watch(): Promise<void>;
   /** Follows the watch until the key has this value, and returns the last value of each key so far, or null for a deleted one. */
   follow(key: string, value: Value | null): Promise<Record<string, Value | null>>;
+  /** Moves an amount from the key `a` to `b` of a consistent bucket, and returns both. */
+  transfer(bucket: string, amount: number): Promise<number[]>;
+  /** Stores `{ n }` under the key `kN` for each number. */
+  load(numbers: number[]): Promise<void>;
+  /** The keys and the last cursor of a page of the index `byN`. */
+  page(limit: number, cursor: string | null): Promise<[keys: string[], cursor: string]>;
+  /** From now on, `count` is called `stock`, and `credits` has the default 100. */
+  migrate(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -58,7 +68,7 @@ async function inTypeScript(nodes: readonly KvorumNode[], name: string): Promise
       ]);
       return { value: base.value, conflicts };
     },
-    save: async (key, value) => void (await documents.put(key, value, { context: base?.context ?? null })),
+    save: async (key, value) => void (await documents.put(key, value, { base })),
     update: async (key, field, by) =>
       void (await documents.update(key, (old) => ({ ...old, [field]: Number(old?.[field] ?? 0) + by }))),
     increment: async (key, field, by) => void (await documents.patch(key, { increment: { [`/${field}`]: by } })),
@@ -72,6 +82,29 @@ async function inTypeScript(nodes: readonly KvorumNode[], name: string): Promise
         seen[event.key] = event.deleted ? null : event.value;
       }
       return seen;
+    },
+    transfer: (bucket, amount) => {
+      const accounts = kv.consistentBucket(bucket, { schema: z.number() });
+      const move = async (tx: Transaction) => {
+        const both = [((await tx.get(accounts, "a")) ?? 0) - amount, ((await tx.get(accounts, "b")) ?? 0) + amount];
+        tx.put(accounts, "a", both[0]!);
+        tx.put(accounts, "b", both[1]!);
+        return both;
+      };
+      return kv.transaction(move, { timeout: TIMEOUT_SECONDS * 1000 });
+    },
+    load: async (numbers) => void (await documents.putMany(numbers.map((n) => ({ key: `k${n}`, value: { n } })))),
+    page: async (limit, cursor) => {
+      const found = await documents.find("byN", { limit, cursor: cursor ?? undefined }).toArray();
+      return [found.map(({ key }) => key), found.at(-1)!.cursor];
+    },
+    migrate: async () => {
+      const schema = z.object({ stock: z.number(), credits: z.number().default(100) });
+      const migrate = (old: unknown) => {
+        const { count, ...others } = old as Value;
+        return { ...others, stock: count };
+      };
+      documents = kv.documents(documents.name, { schema, migrate }) as never;
     },
     close: () => kv.close(),
   };
@@ -92,7 +125,21 @@ async function inPython(nodes: readonly KvorumNode[], name: string): Promise<Wri
       if (line.done === true) throw new Error(`the Python writer has ended in ${method}`);
       return JSON.parse(line.value);
     };
-  const steps = ["open", "read", "save", "update", "increment", "decide", "delete", "watch", "follow"] as const;
+  const steps = [
+    "open",
+    "read",
+    "save",
+    "update",
+    "increment",
+    "decide",
+    "delete",
+    "watch",
+    "follow",
+    "transfer",
+    "load",
+    "page",
+    "migrate",
+  ] as const;
   const close = async (): Promise<void> => void (child.kill(), await ended);
   return { ...(Object.fromEntries(steps.map((each) => [each, step(each)])) as Omit<Writer, "close">), close };
 }

@@ -17,6 +17,11 @@ const V8_FLAGS = "--no-opt --no-maglev --single-threaded-gc";
 const FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", `--js-flags=${V8_FLAGS}`];
 /** Long, since the machine may be busy. */
 const PATIENCE_MS = 20_000;
+/**
+ * The browser logs each answer with an error status, each connection while a test has set it offline, and each frame
+ * that is on its way when a test cuts a WebSocket. None is a mistake of the page, which shows the outage itself.
+ */
+const NETWORK_REPORTS = /^Failed to load resource|ERR_INTERNET_DISCONNECTED$|^WebSocket is already in CLOSING/;
 
 export const looks = {
   light: { colorScheme: "light", viewport: { width: 1280, height: 860 } },
@@ -52,9 +57,7 @@ export async function openPage(url: string, look: BrowserContextOptions): Promis
   const mistakes: string[] = [];
   page.on("pageerror", (error) => mistakes.push(String(error.stack)));
   page.on("console", (message) => {
-    // The browser reports each answer with an error status, and each connection while a test has set it offline. The page shows those itself.
-    if (message.type() === "error" && !/^Failed to load resource|ERR_INTERNET_DISCONNECTED$/.test(message.text()))
-      mistakes.push(message.text());
+    if (message.type() === "error" && !NETWORK_REPORTS.test(message.text())) mistakes.push(message.text());
   });
   page.on("request", (request) => {
     const { origin, protocol } = new URL(request.url());

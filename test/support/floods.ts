@@ -124,10 +124,12 @@ async function batches({ http }: KvorumNode): Promise<void> {
 }
 
 async function pages({ http, peer }: KvorumNode): Promise<void> {
-  await Promise.all([
-    callers(40, 1, () => http.get("/v1/ranges/items/a")),
-    callers(40, 1, () => http.get("/v1/indexes/items/byN")),
-    clients(peer, (client) => times(4, () => client.documents("items").collection("a").range().toArray())),
+  // These begin once the clients have connected, which a flooded node on a slow machine would not let them.
+  const overHttp = () =>
+    ["/v1/ranges/items/a", "/v1/indexes/items/byN"].map((path) => callers(40, 1, () => http.get(path)));
+  await clients(peer, (client, at) => [
+    ...(at === 0 ? overHttp() : []),
+    ...times(4, () => client.documents("items").collection("a").range().toArray()),
   ]);
 }
 

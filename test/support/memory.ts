@@ -17,7 +17,8 @@ export async function peakMiB({ pid }: KvorumNode, work: () => Promise<unknown>)
     const children = procFile(pid, `task/${pid}/children`).split(" ").filter(Boolean).map(Number);
     // Until a child has started its program, it shows the memory of its parent.
     const workers = children.filter((child) => procFile(child, "cmdline").includes("--kvorum-worker"));
-    const together = [pid, ...workers].reduce((sum, each) => sum + statusMiB(each, "VmRSS"), 0);
+    // The workers share the pages of Node.js itself with the node, so a cgroup charges them once.
+    const together = workers.reduce((sum, each) => sum + statusMiB(each, "RssAnon"), statusMiB(pid, "VmRSS"));
     peak = Math.max(peak, together, statusMiB(pid, "VmHWM"));
   };
   const timer = setInterval(measure, 10);
@@ -25,6 +26,8 @@ export async function peakMiB({ pid }: KvorumNode, work: () => Promise<unknown>)
   measure();
   return peak;
 }
+
+export const residentMiB = ({ pid }: KvorumNode): number => statusMiB(pid, "VmRSS");
 
 function statusMiB(pid: number, field: string): number {
   return Number(new RegExp(`${field}:\\s*(\\d+)`).exec(procFile(pid, "status"))?.[1] ?? 0) / 1024;

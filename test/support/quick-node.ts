@@ -1,7 +1,7 @@
 /**
  * Vitest's global setup for the tests on real processes: prepares a program that starts a node in half of the time.
  *
- * The tests start many hundreds of nodes, and each would find and compile the same code. Node.js 20 has no compile cache for modules. So the built
+ * The tests start many hundreds of nodes, and each would find and compile the same code. So the built
  * bundle and the packages that a node loads are joined into one script, for which a first cluster records V8's code cache.
  * The commands that load neither a node nor a store, the nodes that the product itself starts, and all nodes of the long run use the program as it is shipped.
  */
@@ -42,7 +42,7 @@ async function writeScript(outfile: string): Promise<void> {
     bundle: true,
     format: "cjs",
     platform: "node",
-    target: "node20",
+    target: "node26",
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: "none",

@@ -1,9 +1,11 @@
 /**
  * Preloaded into a node: lets it find so many MiB of memory as `KVORUM_TEST_MEMORY_MIB` says. Nothing enforces that limit.
- * SIGURG makes the node use more than the limit, and the next one lets go of that.
+ * SIGURG makes the node use more than the limit, and the next one lets go of that. SIGWINCH fills its memory to 410 MiB, in
+ * a thread, where it looks like memory that the allocator has kept.
  */
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";
+import { Worker } from "node:worker_threads";
 
 const limitBytes = Number(process.env.KVORUM_TEST_MEMORY_MIB) * 1024 * 1024;
 os.totalmem = () => limitBytes;
@@ -13,3 +15,6 @@ let ballast;
 process.on("SIGURG", () => {
   ballast = ballast === undefined ? Buffer.alloc(limitBytes, 1) : undefined;
 });
+
+const FILL = `const kept = Buffer.alloc(410 * 2 ** 20 - process.memoryUsage.rss(), 1); setInterval(() => kept, 60_000);`;
+process.on("SIGWINCH", () => new Worker(FILL, { eval: true, env: {}, execArgv: [] }).unref());

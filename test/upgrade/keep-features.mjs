@@ -107,11 +107,8 @@ export async function features(release) {
   const { stderr } = await kvorumBeside("backup", "--url", nodes[0].http, "--to", backup.place);
   assert.doesNotMatch(stderr, /in part/);
 
-  // A pause holds this transaction between its intents and its commit. The lanes are cut at any step.
-  await call("PUT", "backup/pauses/holds-a-transaction");
-  const held = assert.rejects(transfer(nodes[0], "held", 3));
-  await sleep(700);
+  // The kill cuts each lane at some step, so some transactions stay open.
   isRunning = false;
-  await Promise.all([...stops.map((stop) => stop("SIGKILL")), ...lanes, held]);
+  await Promise.all([...stops.map((stop) => stop("SIGKILL")), ...lanes]);
   return { folders: MEMBERS.map((n) => `features/n${n}`), content, first, moved, backup };
 }

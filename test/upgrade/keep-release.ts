@@ -1,18 +1,14 @@
 /**
  * `npm run keep-release [-- NAME CHECKOUT]`: stores a build for the tests of later ones, by default this one under its version.
- * `releases/NAME.json.br` gets its command (without the console and LMDB), its client, and the programs that were written for it.
- * `releases/NAME.manual.json.br` gets its manual and its packages.
- * `releases/NAME.types.json.br` gets its declarations. Its public face is added to `public-face.txt`.
+ * `releases/NAME.json.br` gets its command (without the console and LMDB) and its client, and `releases/NAME.manual.json.br`
+ * its manual and its packages. Builds that no test needs any more are deleted. Then the release writes its archives in
+ * `stored/` and `histories/`.
  */
-import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 import { build, type Plugin } from "esbuild";
-import { answersOf } from "./face/answers.js";
-import { commandsOf } from "./face/commands.js";
-import { declarationsOf } from "./face/declarations.js";
-import { typesOf } from "./face/types.js";
 import { keepManual } from "./manual/keep.js";
 import type { Version } from "./releases.js";
 
@@ -42,18 +38,12 @@ async function bundle(contents: string): Promise<string> {
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: root },
     banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
-    ...({ bundle: true, minify: true, format: "esm", platform: "node", target: "node20", write: false } as const),
+    ...({ bundle: true, minify: true, format: "esm", platform: "node", target: "node26", write: false } as const),
     plugins: [withoutFolder],
   });
   return outputFiles.map(({ text }) => text).join("");
 }
 
-const programs = [
-  ...readdirSync(join(root, "examples/src"))
-    .filter((file) => file.endsWith(".ts"))
-    .map((file) => `examples/src/${file}`),
-  ...["program.ts", "client-only.ts", "smoke.mjs"].map((file) => `test/packages/${file}`),
-];
 const command = `import { main } from "./packages/server/dist/cli/main.js";
   import { WORKER_ARGUMENT } from "./packages/server/dist/runtime/workers/messages.js";
   if (process.argv[2] === WORKER_ARGUMENT) await import("./packages/server/dist/runtime/workers/worker-main.js");
@@ -61,30 +51,23 @@ const command = `import { main } from "./packages/server/dist/cli/main.js";
 const files = {
   "kvorum.mjs": await bundle(command),
   "client.mjs": await bundle('export * from "./packages/client/dist/index.js";'),
-  ...Object.fromEntries(programs.map((path) => [`programs/${basename(path)}`, read(path)])),
 };
 
-const scratch = mkdtempSync(join(tmpdir(), "kvorum-release-"));
-writeFileSync(join(scratch, "kvorum.mjs"), files["kvorum.mjs"]);
-const answers = await answersOf(join(scratch, "kvorum.mjs"), name === "b8fd16d").finally(() =>
-  rmSync(scratch, { recursive: true }),
-);
-const list = "test/upgrade/public-face.txt";
-const before = readFileSync(list, "utf8").split("\n").filter(Boolean);
-const face = [...new Set([...before, ...typesOf(root), ...(await commandsOf(root)), ...answers])].toSorted();
-
-const file = `test/upgrade/releases/${name}.json.br`;
+const RELEASES = "test/upgrade/releases";
 const params = { [constants.BROTLI_PARAM_QUALITY]: 11, [constants.BROTLI_PARAM_LGWIN]: 24 };
-writeFileSync(file, brotliCompressSync(JSON.stringify(files), { params }));
-writeFileSync(
-  `test/upgrade/releases/${name}.types.json.br`,
-  brotliCompressSync(JSON.stringify(declarationsOf(root)), { params }),
-);
-keepManual(root, name);
-writeFileSync(list, `${face.join("\n")}\n`);
+writeFileSync(join(RELEASES, `${name}.json.br`), brotliCompressSync(JSON.stringify(files), { params }));
+keepManual(root, join(RELEASES, `${name}.manual.json.br`));
 
 const table = "test/upgrade/versions.json";
 const rows = JSON.parse(readFileSync(table, "utf8")) as Version[];
 const released = rows.map((row) => (row.version === version ? { ...row, release: row.release ?? name } : row));
 writeFileSync(table, `${JSON.stringify(released, null, 2)}\n`);
-console.log(`${file}: kvorum ${version}; ${face.length - before.length} new lines in ${list}`);
+
+// Later builds must work with this release, and refuse the one before it.
+const before = released.flatMap(({ release }) => release ?? []).at(-2);
+const needed = [`${name}.json.br`, `${name}.manual.json.br`, `${before}.json.br`];
+for (const file of readdirSync(RELEASES)) if (!needed.includes(file)) rmSync(join(RELEASES, file));
+
+execFileSync(process.execPath, ["test/upgrade/keep-data.mjs", root, name], { stdio: "inherit" });
+execFileSync(process.execPath, ["test/upgrade/keep-histories.mjs", name], { stdio: "inherit" });
+console.log(`test/upgrade has the build, manual, data and histories of kvorum ${version}.`);

@@ -1,39 +1,23 @@
 // tier: more
 /** A real node builds its order after an upgrade, a restore or damage, and says `ready` only then (I574). */
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { open } from "kvorum";
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { lookUntil } from "../../bench/src/until.js";
-import { useCluster } from "../support/cluster.js";
 import { freePort, type KvorumNode } from "../support/node.js";
-import { kvorum } from "../support/program.js";
 import { DEADLINE_MS, until } from "../support/until.js";
-import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
-import { useRelease } from "./releases.js";
-import { nodeOn, succeeds } from "./stored.js";
+import { expectBatches } from "./ordered-reads.js";
+import { nodeOn, succeeds, unpackCase } from "./stored.js";
 
 const BATCHES = 12;
-/** Enough for some tens of steps, between which the node answers the test. */
-const LARGE_VALUES = 80;
-const release = useRelease("cddfcbf4");
-const old = useCluster({ count: 1, program: release.program, hasDynamodb: true });
 
-beforeAll(async () => {
-  const node = old().node(0);
-  await createOrders(node);
-  for (let batch = 0; batch < BATCHES; batch++) await addBatch(node, batch);
-  await node.stop();
-});
-
-async function nodeAt(name: string): Promise<KvorumNode> {
-  return await nodeOn(join(old().folder, name), { dynamodbPort: await freePort() });
+async function nodeAt(data: string): Promise<KvorumNode> {
+  return await nodeOn(data, { dynamodbPort: await freePort() });
 }
 
-function copyOfOld(name: string): Promise<KvorumNode> {
-  cpSync(old().node(0).options.data, join(old().folder, name), { recursive: true });
-  return nodeAt(name);
-}
+/** A node on a folder of release 0.2, which had no order. */
+const oldNode = (archive = "orders"): Promise<KvorumNode> => nodeAt(join(unpackCase(archive).root, "n1"));
 
 async function shareOf({ http }: KvorumNode): Promise<number> {
   return Number(/^kvorum_order_built_ratio\S* (.*)/m.exec((await http.get("/metrics")).body.toString())?.[1]);
@@ -52,16 +36,14 @@ const orderFilesIn = (folder: string): string[] =>
     .map((name) => join(folder, name));
 
 it("is alive but not ready during the build, and continues it after a kill and after a stop", async () => {
-  const node = await copyOfOld("killed");
-  await node.start({ program: release.program });
-  for (let at = 0; at < LARGE_VALUES; at++) await node.http.put(`/v1/kv/large/k${at}`, Buffer.alloc(1 << 20, at));
-  await node.stop();
+  // The large values make some tens of steps, between which the node answers the test.
+  const node = await oldNode("orders-and-large-values");
   const closely = { deadlineMs: DEADLINE_MS, pauseMs: 1, pauseMsMax: 1 };
   let reached = 0;
   for (const end of ["kill", "stop"] as const) {
     node.log.length = 0;
     // It never gets ready.
-    node.start({ program: undefined }).catch(() => {});
+    node.start().catch(() => {});
     expect(await lookUntil("the build shows", () => percentOf(node), closely)).toBeGreaterThanOrEqual(reached);
     reached += end === "kill" ? 25 : 1;
     await lookUntil("the build advances", async () => ((await percentOf(node)) ?? 0) >= reached, closely);
@@ -75,7 +57,7 @@ it("is alive but not ready during the build, and continues it after a kill and a
 });
 
 it("builds again when files of the order are deleted or damaged", async () => {
-  const node = await copyOfOld("damaged");
+  const node = await oldNode();
   const flip = (path: string): void =>
     writeFileSync(
       path,
@@ -96,25 +78,19 @@ it("builds again when files of the order are deleted or damaged", async () => {
   }
 });
 
-it("open() waits for the build; backups and restores leave the order out, and 0.2.0 refuses them", async () => {
-  const { folder } = old();
-  const node = await copyOfOld("source");
+it("open() waits for the build; backups and restores leave the order out", async () => {
+  const node = await oldNode();
+  const folder = dirname(node.options.data);
   await (await open({ name: "n1", data: node.options.data })).close();
   await node.start();
   expect(node.log.join()).not.toContain("building");
   await succeeds(folder, "backup", "--url", node.http.url, "--to", "place");
   await node.stop();
-  await succeeds(folder, "backup", "--data", "source", "--to", "stopped");
+  await succeeds(folder, "backup", "--data", "n1", "--to", "stopped");
   expect(["place", "stopped"].flatMap((name) => orderFilesIn(join(folder, name)))).toEqual([]);
-  const restoring = (from: string): string[] => ["restore", from, "--data", `from-${from}`, "--new-cluster", "x"];
-  for (const args of [node.args, restoring("place"), restoring("stopped")])
-    expect((await kvorum(args, { cwd: folder, program: release.program })).stderr).toMatch(
-      // It reads the catalog of a backup first, and refuses that already.
-      args.includes("place") ? /has format 3, .*reads up to 2/ : /has format 7, .*reads up to 4/,
-    );
-  for (const from of ["place", "source"]) {
-    await succeeds(folder, ...restoring(from));
-    const restored = await nodeAt(`from-${from}`);
+  for (const from of ["place", "n1"]) {
+    await succeeds(folder, "restore", from, "--data", `from-${from}`, "--new-cluster", "x");
+    const restored = await nodeAt(join(folder, `from-${from}`));
     expect(orderFilesIn(restored.options.data).filter((path) => path.endsWith(".run"))).toEqual([]);
     await restored.start();
     await expectBatches(restored, BATCHES);
@@ -122,9 +98,10 @@ it("open() waits for the build; backups and restores leave the order out, and 0.
 });
 
 it("on a disk that is too full for the build, says so, takes deletes, and goes on when there is space", async () => {
-  const node = await copyOfOld("full");
+  const node = await oldNode();
   const { data } = node.options;
-  const script = `mount -t tmpfs -o size=24m kvorum ${data} && cp -a ${old().node(0).options.data}/. ${data} || exit 99
+  cpSync(data, `${data}.before`, { recursive: true, preserveTimestamps: true });
+  const script = `mount -t tmpfs -o size=24m kvorum ${data} && cp -a ${data}.before/. ${data} || exit 99
     head -c 25165824 /dev/zero > ${data}/ballast 2> /dev/null; truncate -s -200000 ${data}/ballast; exec "$@"`;
   await node.start({ wrapper: ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"] });
   await until("the log says so", () => node.log.join().includes("too full to build"));

@@ -1,79 +1,31 @@
 // tier: more
-/** The rolling upgrade from 0.4.0 raises the folders' format and builds the indexes again, while finds go on (I1015). */
-import { spawnSync } from "node:child_process";
+/** The upgrade from 0.4.0 raises the folder's format, and builds the indexes again (I1015). */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect, json } from "@kvorum/client";
-import { expect, it, onTestFinished } from "vitest";
-import { useCluster } from "../support/cluster.js";
-import type { KvorumNode } from "../support/node.js";
-import { kvorum } from "../support/program.js";
+import { connect } from "@kvorum/client";
+import { expect, it } from "vitest";
 import { until } from "../support/until.js";
-import { useRelease } from "./releases.js";
+import { clockAt, membersIn, started, unpackCase } from "./stored.js";
 
-const release = useRelease("4c1a4222");
-const cluster = useCluster({ program: release.program });
-const formatOf = ({ options }: KvorumNode): number =>
-  (JSON.parse(readFileSync(join(options.data, "FORMAT"), "utf8")) as { format: number }).format;
-
-it("finds work through nodes of both releases, and the earlier one refuses an upgraded folder", async () => {
-  const { nodes } = cluster();
-  const kv = await connect(
-    nodes.map(({ peer }) => peer),
-    { timeout: 60_000 },
-  );
-  onTestFinished(() => kv.close());
-  await kv.configure("orders", { indexes: { bySku: { paths: ["/lines/*/sku"] } }, w: "all" });
-  await kv.documents("orders").put("o1", { lines: { first: { sku: "pen" } } });
-  await kv.configure("b", { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] } }, w: "all" });
-  const documents = kv.documents("b");
-  const expected = Array.from({ length: 30 }, (_, n) => `k${n}`);
-  for (const [n, key] of expected.entries()) await documents.put(key, { n });
-  // Both siblings are above all other documents, and their merge is below them.
-  await documents.put("merged", { n: 101 });
-  const { context } = (await documents.get("merged")) as { context: string };
-  for (const n of [50, 49]) await documents.put("merged", { n }, { context, idempotencyKey: `to ${n}` });
-  expected.unshift("merged");
-
-  // With `r=all`, a find needs the entries of both releases.
-  const expectFound = async (): Promise<void> => {
-    for (const { name, http } of nodes) {
-      await until(`${name} knows that all nodes have built the index`, async () => {
-        const { indexes } = await http.json("/v1/indexes/b?progress=true");
-        return indexes[0].ready && indexes[0].members.every(({ progress }) => progress === 1);
-      });
-      const { entries } = await http.json<{ entries: readonly { key: string }[] }>("/v1/indexes/b/byN?r=all");
-      expect([name, entries.map(({ key }) => key)]).toEqual([name, expected]);
-    }
-  };
-  await expectFound();
-  await expect(documents.patch("missing", { n: 1 }, { ifExists: true })).rejects.toThrow("to run release 0.5");
-  for (const node of nodes) {
-    expect(formatOf(node)).toBe(6);
-    await node.stop();
-    await node.start({ program: undefined });
-    expect(formatOf(node)).toBe(7);
-    await cluster().settled();
-    await until("no risk is left", async () => (await kvorum(["risk", "--check", "--url", node.http.url])).code === 0);
-    // One document moves to the end, so the nodes of both releases have to remove its entry.
-    expected.push(...expected.splice(1, 1));
-    await documents.patch(expected.at(-1) as string, { increment: { "/n": 30 } });
-    await expectFound();
-    // A node of either release may get this patch, or forward it. Neither creates the key (I1220).
-    await expect(documents.patch("missing", { n: 1 }, { ifExists: true })).rejects.toThrow(/release 0.5|has no value/);
+it("finds give today's results for the documents and indexes of 0.4.0", async () => {
+  const { root, endedAt } = unpackCase("indexes");
+  const formatOf = (): unknown => JSON.parse(readFileSync(join(root, "n1/FORMAT"), "utf8")).format;
+  expect(formatOf()).toBe(6);
+  const [node] = await started(membersIn(root), clockAt(endedAt + 60_000));
+  expect(formatOf()).toBe(8);
+  for (const bucket of ["b", "orders"]) {
+    const isBuilt = async (): Promise<boolean> => (await node.http.json(`/v1/indexes/${bucket}`)).indexes[0].ready;
+    await until(`the index of ${bucket} is built`, isBuilt);
   }
-  for (const each of [documents, kv.bucket("b", { codec: json() })]) {
-    await expect(each.patch("missing", { n: 1 }, { ifExists: true })).rejects.toMatchObject({ code: "not-found" });
-    await each.update("k0", (same) => same, { ifExists: true });
-  }
+  await using kv = await connect(node.peer, { timeout: 60_000 });
+  const keysBy = async (bucket: string, index: string, query = {}): Promise<string[]> =>
+    (await kv.documents(bucket).find(index, query).toArray()).map(({ key }) => key);
 
-  // The earlier release gave this document no entry (I1241).
-  const withPen: string[] = [];
-  for await (const { key } of kv.documents("orders").find("bySku", { equal: ["pen"] })) withPen.push(key);
-  expect(withPen).toEqual(["o1"]);
-
-  const last = cluster().node(2);
-  await last.stop();
-  const refusal = spawnSync(process.execPath, [release.program, "check", "--data", last.options.data]);
-  expect(String(refusal.stderr)).toMatch(/has format 7, .*reads up to 6/);
+  // Both siblings of `merged` are above all other documents, and their merge is below them.
+  const numbered = Array.from({ length: 30 }, (_, n) => `k${n}`);
+  expect(await keysBy("b", "byN")).toEqual(["merged", ...numbered]);
+  await kv.documents("b").patch("k0", { increment: { "/n": 30 } });
+  expect(await keysBy("b", "byN")).toEqual(["merged", ...numbered.slice(1), "k0"]);
+  // Release 0.4 gave this document no entry (I1241).
+  expect(await keysBy("orders", "bySku", { equal: ["pen"] })).toEqual(["o1"]);
 });

@@ -1,8 +1,9 @@
-/** The releases that `npm run keep-release` has stored in `releases/`, so that a clone without history and network can test against them. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+/** The releases, and the builds of the last two. `npm run keep-release` stores those, so that a clone without history and network can test against them. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { brotliDecompressSync } from "node:zlib";
+import type * as today from "@kvorum/client";
 import { afterAll } from "vitest";
 import { isLong } from "../../packages/core/test/counts.js";
 import type { Cluster } from "../support/cluster.js";
@@ -12,7 +13,7 @@ export interface Version {
   readonly version: string;
   readonly folderFormat: number;
   readonly protocol: number;
-  /** Its name in `releases/`. The last row has none until it is released. */
+  /** The name of its archives. The last row has none until it is released. */
   readonly release?: string;
 }
 
@@ -20,11 +21,9 @@ const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta
 
 export const versions = JSON.parse(readFileSync(pathOf("versions.json"), "utf8")) as readonly Version[];
 export const releases = versions.flatMap(({ release }) => release ?? []);
-/** The only release whose clients cannot talk to today's members. */
-export const FIRST_RELEASE = "b8fd16d";
+/** The only earlier release whose nodes, clients and linked sites work with today's. */
 export const LAST_RELEASE = releases.at(-1) as string;
-/** The releases whose members can be in one cluster with today's. */
-export const rollingReleases = versions.flatMap(({ release, protocol }) => (protocol >= 3 ? (release ?? []) : []));
+export const REFUSED_RELEASE = releases.at(-2) as string;
 
 /** Whether all tests of a release run. Those between the first and the last have only a part in a short run, which so takes no longer with each release. */
 export const runsAll = (release: string): boolean => isLong || release === releases[0] || release === LAST_RELEASE;
@@ -36,7 +35,7 @@ export const firstAndLast = (all: readonly string[]): readonly string[] =>
 /** This release and all later ones. */
 export const releasesFrom = (first: string): readonly string[] => releases.slice(releases.indexOf(first));
 
-/** The way from the other releases: stops all members, and then starts them with today's. */
+/** The way from a release before the last: stops all members, and then starts them with today's. */
 export async function upgradeAllAtOnce(cluster: Cluster): Promise<void> {
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   await Promise.all(cluster.nodes.map((node) => node.start({ program: undefined })));
@@ -48,23 +47,18 @@ export interface Unpacked {
   readonly program: string;
   /** Its `@kvorum/client`. */
   readonly client: string;
-  /** The folder with programs that were written for it. Their imports find today's packages. */
-  readonly programs: string;
 }
 
-/** Unpacks a release for the tests of the calling file or block. */
+/** Unpacks one of the last two releases for the tests of the calling file or block. */
 export function useRelease(release: string): Unpacked {
   const folder = mkdtempSync(pathOf("../../node_modules/.kvorum-release-"));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
   const packed = readFileSync(pathOf(`releases/${release}.json.br`));
   const files = JSON.parse(brotliDecompressSync(packed).toString()) as Record<string, string>;
-  for (const [name, text] of Object.entries({ ...files, "package.json": '{ "type": "module" }' })) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), text);
-  }
-  return {
-    program: join(folder, "kvorum.mjs"),
-    client: join(folder, "client.mjs"),
-    programs: join(folder, "programs"),
-  };
+  for (const file of ["kvorum.mjs", "client.mjs"]) writeFileSync(join(folder, file), files[file] as string);
+  return { program: join(folder, "kvorum.mjs"), client: join(folder, "client.mjs") };
+}
+
+export function clientOf({ client }: Unpacked): Promise<typeof today> {
+  return import(/* @vite-ignore */ pathToFileURL(client).href);
 }

@@ -20,17 +20,11 @@ interface Program {
 
 const INCREMENT = { increment: { "/n": 1 } };
 
-/**
- * Returns a function that sends new writes, and repeats them and those of its last call. `repeatsLast`: false after all
- * members of 0.2 were stopped, because that release keeps receipts in memory.
- */
-export function inRounds(
-  workload: Workload,
-): (nodes: readonly KvorumNode[], options?: { readonly repeatsLast: boolean }) => Promise<void> {
+/** Returns a function that sends new writes, and repeats them and those of its last call. */
+export function inRounds(workload: Workload): (nodes: readonly KvorumNode[]) => Promise<void> {
   let rounds = 0;
   let last: readonly Write[] = [];
-  return async (nodes, { repeatsLast } = { repeatsLast: true }) => {
-    if (!repeatsLast) last = [];
+  return async (nodes) => {
     const writes = workload.writesOf(++rounds);
     for (const [at, write] of writes.entries()) await write(nodes[(rounds + at) % nodes.length] as KvorumNode, 1);
     for (const [at, node] of nodes.entries()) {

@@ -42,7 +42,7 @@ describe.each(firstAndLast(releasesFrom("cddfcbf4")))("what %s stored", (release
     const folders = features.folders.map((folder) => join(root, folder));
     const node = await apisOf(folders, endedAt);
     expect(await featuresOf(node)).toMatchObject(features.content);
-    // The retry of the first transfer changes nothing, and the third was never committed.
+    // The retry of the first transfer changes nothing. Releases up to 0.6.0 began a third, and never committed it.
     expect(await until("the retry is answered", () => transfer(node, "held", 1))).toEqual(features.first);
     expect(await until("the pair is read", () => balancesOf(node, "held"))).toEqual([2, -2]);
     await expectWholeTransfers(node, features.moved);

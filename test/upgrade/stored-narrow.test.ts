@@ -47,7 +47,7 @@ describe.each(firstAndLast(releasesFrom("4c1a4222")))("what %s stored", (release
 
   it.runIf(runsAll(release))("a backup that builds on an earlier one is restored with all that it had", async () => {
     const { root, narrow, endedAt } = unpack(release);
-    await succeeds(root, "restore", "--from", narrow.place, "--data", "restored");
+    await succeeds(root, "restore", "--from", narrow.place, "--data", "restored", "--keep-tokens=all");
     // Backups have no grant keys, so the administrator reads in the user's place.
     const withoutGrant = { ...narrow, grant: narrow.token, content: { ...narrow.content, granted: {} } };
     const { office } = await startedOffice(join(root, "restored", "n5"), clockAt(endedAt), withoutGrant);

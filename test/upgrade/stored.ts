@@ -66,6 +66,17 @@ export function releasesIn(archives: string): string[] {
 
 export const releases = releasesIn(ARCHIVES);
 
+/** Unpacks an archive of `cases/` for the running test. cases/README.md describes them. */
+export function unpackCase(name: string): Pick<Stored, "root" | "endedAt"> {
+  return unpack(name, join(import.meta.dirname, "cases"));
+}
+
+/** The folders of the members n1, n2, … in this folder. */
+export function membersIn(folder: string): string[] {
+  const names = readdirSync(folder).filter((name) => /^n\d$/.test(name));
+  return names.toSorted().map((name) => join(folder, name));
+}
+
 /** Unpacks a release's archive for the running test. */
 export function unpack(release: string, archives = ARCHIVES): Stored {
   const root = mkdtempSync(join(tmpdir(), "kvorum-stored-"));

@@ -1,36 +1,29 @@
 // tier: more
-/** Today's members and clients meet the real ones of each release (I196, I216). */
+/** Today's members and clients meet the real members, clients and a linked site of the last release (I196, I216, I1770). */
 import { once } from "node:events";
 import { connect as dial } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
 import * as today from "@kvorum/client";
-import { frameFor } from "@kvorum/client/internal";
-import { PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, PROTOCOL_VERSION, RELEASE } from "@kvorum/core";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
-import { useCluster } from "../support/cluster.js";
+import { useCluster, type Cluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import type { KvorumNode } from "../support/node.js";
-import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
+import { continuedReads } from "./continued-reads.js";
+import { DocumentLoad } from "./document-load.js";
 import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
-import {
-  FIRST_RELEASE,
-  firstAndLast,
-  releases,
-  rollingReleases,
-  runsAll,
-  upgradeAllAtOnce,
-  useRelease,
-} from "./releases.js";
+import { clientOf, LAST_RELEASE, useRelease } from "./releases.js";
 import { inRounds, keyWrites, tableWrites } from "./retried-writes.js";
-import { nodeOn } from "./stored.js";
+import { send } from "./sites.mjs";
+import { succeeds } from "./stored.js";
 
 type Client = typeof today;
-const load = (file: string): Promise<Client> => import(/* @vite-ignore */ pathToFileURL(file).href);
+
+const release = useRelease(LAST_RELEASE);
 
 /** Uses each kind of request that a typed client sends, with new keys. */
 async function useEverything(client: Client, kvorum: today.Kvorum, name: string): Promise<void> {
@@ -92,20 +85,6 @@ async function changeSettings(nodes: readonly KvorumNode[], settings: Record<str
   }
 }
 
-async function expectNewCallsRefused(kvorum: today.Kvorum): Promise<void> {
-  const names = kvorum.consistentBucket("names", { codec: today.text() });
-  await expect(names.put("ada", "1")).rejects.toThrow(/consistentBucket.*upgrade all members/);
-  const later = kvorum.bucket("later", { codec: today.text() });
-  for (const call of [
-    () => later.watch().next(),
-    () => later.entries().next(),
-    () => later.collection("k").range().next(),
-    () => later.collection("k").put("s", "1"),
-    () => kvorum.deleteBucket("later"),
-  ])
-    await expect(call()).rejects.toThrow("needs every member to run release 0.2");
-}
-
 /** Moves 1 between two accounts, again and again. Returns the function that stops it and tells how much it has moved. */
 function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<number> {
   const accounts = kvorum.consistentBucket("accounts", { codec: client.json<number>() });
@@ -127,18 +106,26 @@ function keepTransferring(client: Client, kvorum: today.Kvorum): () => Promise<n
   };
 }
 
-describe.each(rollingReleases.filter(runsAll))("a cluster of %s", (releaseName) => {
-  const release = useRelease(releaseName);
+/** Links the bucket `name`. The caller may dial every member of the host. */
+async function link(name: string, caller: Cluster, host: Cluster): Promise<void> {
+  const put = ({ http }: KvorumNode, body: object) =>
+    send(http.url, "PUT", `links/${name}`, body, http.token && { authorization: `Bearer ${http.token}` });
+  const { token } = await put(host.node(0), { buckets: [name] });
+  await put(caller.node(0), { to: host.nodes.map(({ http }) => http.url).join(), token });
+}
+
+describe(`a cluster of ${LAST_RELEASE}`, () => {
   // With tokens, because then members also prove to each other who they are.
   const cluster = useCluster({
     program: release.program,
     flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
   });
+  const site = useCluster({ count: 1, prefix: "site", program: release.program });
 
-  it("is upgraded member by member under load, while its clients and today's go on and lose nothing", async () => {
+  it("is upgraded member by member under load, while a linked site and clients of both releases lose nothing", async () => {
     const { nodes } = cluster();
     const programs = await Promise.all(
-      Object.entries({ old: await load(release.client), new: today }).map(async ([name, client]) => {
+      Object.entries({ old: await clientOf(release), new: today }).map(async ([name, client]) => {
         const kvorum = await client.connect(
           nodes.map(({ peer }) => peer),
           { token: cluster().node(0).http.token, timeout: 60_000 },
@@ -150,6 +137,20 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s", (releaseName) 
     const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
     const names = current.kvorum.consistentBucket("names", { codec: today.text() });
     const transfers = programs.map(({ client, kvorum }) => keepTransferring(client, kvorum));
+    const remote = await old.client.connect([site().node(0).peer], { timeout: 60_000 });
+    onTestFinished(() => remote.close());
+    const loads = [new DocumentLoad("site-calls"), new DocumentLoad("cluster-calls")];
+    // The inviting site's merge rules hold for both, so each document is created there.
+    await loads[0]!.create(old.kvorum);
+    await loads[1]!.create(remote);
+    await link("site-calls", site(), cluster());
+    await link("cluster-calls", cluster(), site());
+    for (const load of loads) {
+      for (const reader of [old.kvorum, remote])
+        await until(`both sites have the document in ${load.bucket}`, () => load.existsAt(reader));
+      for (const { name, kvorum } of programs) load.add(name, kvorum);
+      load.add("site", remote);
+    }
     const settings = {};
     await changeSettings(nodes, settings);
     const retry = inRounds(await keyWrites(programs));
@@ -160,14 +161,21 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s", (releaseName) 
       await node.start({ program: undefined });
       // Both kinds of members have to see each other as up, and agree on the ring.
       await cluster().settled();
+      const marks = loads.map((load) => load.mark());
       await changeSettings(nodes, settings);
       await retry(nodes);
       for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-${node.name}`);
+      await until("each program has edited the documents", () => marks.every((hasEdited) => hasEdited()));
     };
     await restartAll(nodes, ready, { delayMs: 100, readyMs: 500, start: upgrade });
     await clients.stop();
     expect(clients.failures).toEqual([]);
     for (const { check } of programs) await check();
+    await Promise.all(loads.map((load) => load.stop()));
+    for (const load of loads) {
+      await succeeds(site().folder, "link", "wait", load.bucket, "--url", site().node(0).http.url);
+      for (const reader of [old.kvorum, current.kvorum, remote]) await load.expectEachEditOnce(reader);
+    }
     const moved = (await Promise.all(transfers.map((stop) => stop()))).reduce((a, b) => a + b);
     const balances = await current.kvorum.consistentBucket("accounts", { codec: today.json() }).getMany(["from", "to"]);
     expect(balances).toMatchObject([{ found: { value: -moved } }, { found: { value: moved } }]);
@@ -185,14 +193,15 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s", (releaseName) 
     await expect(plain.update("ada", () => "2")).rejects.toThrow("consistentBucket");
     const many = await plain.putMany(Array.from({ length: 20 }, (_, at) => ({ key: `k${at}`, value: "2" })));
     expect(many.filter(({ ok }) => ok)).toEqual([]);
-    expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
-  });
+    const lines = [...nodes, ...site().nodes].flatMap(({ log }) => log);
+    expect(lines.filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
+  }, 400_000);
 });
 
-describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (releaseName) => {
-  const cluster = useCluster({ count: 4, program: useRelease(releaseName).program, hasDynamodb: true });
+describe(`a cluster of ${LAST_RELEASE} with a table`, () => {
+  const cluster = useCluster({ count: 4, program: release.program, hasDynamodb: true });
 
-  it("I574: serves ranges, lists, indexes and retries while the operator goes on after each `ready`", async () => {
+  it("I574: serves ranges, lists, indexes, watches and retries while the operator goes on after each `ready`", async () => {
     const { nodes } = cluster();
     let batches = 0;
     await createOrders(cluster().node(0));
@@ -203,6 +212,7 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (
     };
     const retry = inRounds(await tableWrites(cluster().node(0)));
     await retry(nodes);
+    const expectContinued = await continuedReads(nodes);
     for (const node of nodes) {
       const ended = new AbortController();
       const upgrade = node
@@ -212,6 +222,8 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (
       while (!ended.signal.aborted) await work(nodes.filter((other) => other !== node));
       await upgrade;
       await retry(nodes);
+      await cluster().settled();
+      await expectContinued();
     }
     await work(nodes);
     await retry(nodes);
@@ -219,8 +231,8 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (
   });
 });
 
-describe.each(firstAndLast(rollingReleases))("a member of %s", (releaseName) => {
-  const cluster = useCluster({ count: 1, program: useRelease(releaseName).program });
+describe(`a member of ${LAST_RELEASE}`, () => {
+  const cluster = useCluster({ count: 1, program: release.program });
 
   it("admits a node of today, which admits another of that release", async () => {
     const current = await cluster().plan("current");
@@ -229,110 +241,22 @@ describe.each(firstAndLast(rollingReleases))("a member of %s", (releaseName) => 
     await until("it has admitted the node", () => current.log.some((line) => line.includes("member joined")));
     await cluster().settled();
   });
-});
 
-const stoppedReleases = releases.filter((name) => name !== FIRST_RELEASE && !rollingReleases.includes(name));
-
-describe.each(stoppedReleases)("a cluster of %s whose members are all stopped", (releaseName) => {
-  const release = useRelease(releaseName);
-  const cluster = useCluster({
-    program: release.program,
-    flags: ["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
-  });
-
-  it("is upgraded with its data and settings, and its clients and today's go on", async () => {
-    const { nodes } = cluster();
-    const programs = await Promise.all(
-      Object.entries({ old: await load(release.client), new: today }).map(async ([name, client]) => {
-        const kvorum = await client.connect(
-          nodes.map(({ peer }) => peer),
-          { token: cluster().node(0).http.token, timeout: 60_000 },
-        );
-        onTestFinished(() => kvorum.close());
-        return { name, client, kvorum };
-      }),
-    );
-    const hasRegisters = releaseName !== "e6a9945";
-    if (!hasRegisters) await expectNewCallsRefused(programs[1]?.kvorum as today.Kvorum);
-    const settings = {};
-    await changeSettings(nodes, settings);
-    const retry = hasRegisters ? inRounds(await keyWrites(programs)) : undefined;
-    await retry?.(nodes);
-    for (const { name, client, kvorum } of programs) await useEverything(client, kvorum, `${name}-before`);
-
-    await upgradeAllAtOnce(cluster());
-    await changeSettings(nodes, settings);
-    await retry?.(nodes, { repeatsLast: false });
-    await retry?.(nodes);
-    for (const { name, client, kvorum } of programs) {
-      const before = kvorum.bucket(`${name}-before`, { codec: client.text() });
-      expect((await before.get("k1", { r: "all" }))?.siblings).toMatchObject([{ value: "k1!" }]);
-      await useEverything(client, kvorum, `${name}-after`);
-    }
-    const [old, current] = programs as [(typeof programs)[number], (typeof programs)[number]];
-    await current.kvorum.consistentBucket("names", { codec: today.text() }).put("ada", "1", { ifAbsent: true });
-    const plain = old.kvorum.bucket("names", { codec: old.client.text() });
-    await expect(plain.update("ada", () => "2")).rejects.toThrow("consistentBucket");
-    expect(nodes.flatMap(({ log }) => log).filter((line) => /invalid message|met a release/.test(line))).toEqual([]);
-  });
-});
-
-describe("the first release", () => {
-  const release = useRelease(FIRST_RELEASE);
-  const old = useCluster({ count: 1, prefix: "old", program: release.program });
-  const current = useCluster({ count: 1 });
-  const both = new RegExp(`0\\.1\\.0 of commit b8fd16d.*${RELEASE}.*stop all members.*upgrading\\.md`);
-  const linesOf = ({ log }: KvorumNode, part: string): string[] =>
-    log.filter((line) => line.includes("met a release") && line.includes(part));
-
-  it("today's client says which member it met, and what to do", async () => {
-    const error: unknown = await today
-      .connect([old().node(0).peer], { timeout: 60_000 })
-      .catch((each: unknown) => each);
-    expect(error).toMatchObject({ code: "protocol", message: expect.stringMatching(both) });
-  });
-
-  it("today's command backs it up, and restores that backup", async () => {
-    const run = async (...args: string[]): Promise<void> => {
-      const { code, stderr } = await kvorum(args, { cwd: old().folder });
-      expect(code, stderr).toBe(0);
-    };
-    await old().node(0).http.put(kv("b", "k"), "kept");
-    await run("backup", "--url", old().node(0).http.url, "--to", "place");
-    await run("restore", "place", "--data", "restored", "--new-cluster", "x");
-    const node = await nodeOn(`${old().folder}/restored`, { name: "old1" });
-    await node.start();
-    expect((await node.http.get(kv("b", "k"))).body.toString()).toBe("kept");
-  });
-
-  it("its client is told the same by today's member, which writes one line for many attempts", async () => {
-    const { connect } = await load(release.client);
-    const node = current().node(0);
-    for (let attempt = 0; attempt < 5; attempt++)
-      await expect(connect([node.peer], { name: "shop".repeat(attempt * 10 + 1) })).rejects.toThrow(both);
-    await until("the line is in the log", () => linesOf(node, '"client"').length > 0);
-    expect(linesOf(node, '"client"')).toEqual([expect.stringMatching(both)]);
-    expect(node.log.filter((line) => line.includes("invalid message"))).toEqual([]);
-  });
-
-  it("its node dials today's, which writes both versions and the steps to its log", async () => {
-    const joining = await old().plan("joining");
-    const node = current().node(0);
-    // It never gets ready.
-    joining.start({ seeds: [node.peer] }).catch(() => {});
-    await until("the line is in the log", () => linesOf(node, '"joiner"').length > 0);
-    await joining.kill();
-    expect(linesOf(node, '"joiner"')).toEqual([expect.stringMatching(both)]);
-  });
-
-  it("a release that is too far ahead is refused in its own protocol, with both numbers", async () => {
-    const node = current().node(0);
+  it("the node of today refuses a release that is too far ahead in that release's protocol, with both numbers", async () => {
+    const node = cluster().node(1);
     const socket = dial(node.options.peerPort, "127.0.0.1");
     await once(socket, "connect");
-    socket.write(frameFor(PROTOCOL_VERSION + 2, 1, new Uint8Array(20)));
+    // A hello of 20 bytes, whose other header fields are zero.
+    const hello = Buffer.alloc(FRAME_HEADER_BYTES + 20);
+    hello.writeUInt16BE(FRAME_MAGIC);
+    hello.set([PROTOCOL_VERSION + 2, 1], 2);
+    hello.writeUInt32BE(20, 4);
+    socket.write(hello);
     const answer = await buffer(socket);
     expect([...answer.subarray(2, 4)]).toEqual([PROTOCOL_VERSION + 2, 2]);
     expect(answer.toString()).toMatch(new RegExp(`protocol ${PROTOCOL_VERSION + 2}.*protocol ${PROTOCOL_VERSION}`));
-    await until("the line is in the log", () => linesOf(node, `protocol ${PROTOCOL_VERSION + 2}`).length === 1);
+    const isAboutIt = (line: string): boolean =>
+      line.includes("met a release") && line.includes(`protocol ${PROTOCOL_VERSION + 2}`);
+    await until("the line is in the log", () => node.log.filter(isAboutIt).length === 1);
   });
 });

@@ -49,7 +49,7 @@ class Handler(BaseHTTPRequestHandler):
             fault = self.server.faults.pop(0) if self.server.faults else self.server.then
         (fault or passes)(self)
 
-    do_GET = do_PUT = do_PATCH = do_DELETE = handle_any
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = handle_any
 
     @contextlib.contextmanager
     def forwarded(self):

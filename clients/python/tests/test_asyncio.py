@@ -34,7 +34,7 @@ def test_many_tasks_share_a_client(node, proxy, dead_url, name):
 
 
 def test_cancelled_calls_leave_the_client_usable(proxy, name, monkeypatch):
-    monkeypatch.setattr("kvorum._cluster.REQUESTS_MAX", 1)
+    monkeypatch.setattr("kvorum._io.REQUESTS_MAX", 1)
     hung = proxy(hangs)
 
     async def main():
@@ -67,7 +67,10 @@ def test_a_cancellation_at_any_moment_leaks_no_connection(node, name):
                     break
                 await asyncio.wait([task])
             await documents.get("k")
-            assert all(each.is_idle() for each in kv._cluster.io._transport._pool.connections)
+            local = await kv._cluster.io.local()
+            while local.tasks:
+                await asyncio.wait(local.tasks)
+            assert all(each.is_idle() for each in local.pool._pool.connections)
 
     asyncio.run(main())
 

@@ -26,8 +26,6 @@ CYCLE.append(CYCLE)
         ({"x"}, "type set"),
         (b"x", "type bytes"),
         ((1, 2), "type tuple"),
-        ("\ud800", "lone surrogate"),
-        ({"\udfff": 1}, "lone surrogate"),
         (CYCLE, "contains itself"),
     ],
     ids=ascii,

@@ -81,7 +81,7 @@ def test_conditions(kv, name):
     with fails("condition-failed"):
         seats.delete("12A", if_version=first.version)
     with fails("bad-parameter", "if_version must be a string"):
-        seats.put("12A", "bob", if_version=None)
+        seats.put("12A", "bob", if_version=1)
     seats.delete("12A", if_version=second.version)
     with fails("not-found"):
         seats.update("12A", str, if_exists=True)

@@ -2,6 +2,7 @@
 
 import json
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from datetime import timedelta
 
 import httpx
@@ -15,10 +16,10 @@ def test_the_calls_of_a_cart(kv, name):
     carts = kv.documents(name, initial={}, merge={"/*": "sum"})
     assert carts.get("alice") is None
     carts.update("alice", lambda cart: {**cart, "pen": cart.get("pen", 0) + 1})
-    cart = carts.get("alice")
+    cart, other = carts.get("alice"), carts.get("alice")
     assert carts.patch("alice", increment={"/pen": 2}).value == {"pen": 3}
     carts.put("alice", {**cart.value, "lamp": 1}, base=cart)
-    carts.put("alice", {**cart.value, "ink": 1}, context=cart.context)
+    carts.put("alice", {**cart.value, "ink": 1}, context=other.context)
     assert carts.get("alice").value == {"pen": 3, "lamp": 1, "ink": 1}
     carts.put("alice", {"cup": 1})
     assert carts.get("alice").value == {"cup": 1}
@@ -39,6 +40,26 @@ def test_a_base_that_was_modified_in_place_is_still_what_was_read(kv, name):
     assert merged.value == {"n": 13}
     merged.value["n"] -= 1
     assert json.loads(merged.json) == {"n": 13}
+
+
+@pytest.mark.parametrize("option", ["base", "context"])
+def test_each_read_is_good_for_one_save(kv, name, option):
+    accounts = kv.documents(name, merge={"/balance": "sum"})
+    accounts.put("k", {"balance": 100})
+    ada, bob = ({option: read if option == "base" else read.context} for read in (accounts.get("k"), accounts.get("k")))
+    for read in (ada, ada, bob, bob):
+        accounts.put("k", {"balance": 70}, **read)
+    with fails("context-used"):
+        accounts.put("k", {"balance": 50}, **ada)
+    assert accounts.get("k").value == {"balance": 40}
+
+
+def test_the_version_none_books_a_seat_once(kv, name):
+    seats = kv.consistent_bucket(name)
+    seats.put("1a", "ada", if_version=None)
+    with fails("condition-failed"):
+        seats.put("1a", "bob", if_version=None)
+    assert seats.get("1a").value == "ada"
 
 
 @pytest.mark.parametrize("nothing", ["base", "context"])
@@ -112,7 +133,7 @@ def test_threads_share_a_client(kv, name):
 def test_a_person_resolves_conflicts(kv, name):
     trips = kv.documents(name)
     base = trips.put("k", {"title": "Italy", "note": "a"})
-    trips.put("k", {"title": "Rome"}, base=base)
+    trips.put("k", {"title": "Rome"}, base=trips.get("k"))
     trips.put("k", {"title": "Milan", "note": "b"}, base=base)
     trip = trips.get("k")
     conflicts = {each.path: each for each in trip.conflicts}
@@ -159,7 +180,7 @@ def test_collections_and_indexes(kv, name, monkeypatch):
         return [item.value["n"] for item in items]
 
     assert ada.update("2027+1", dict).sort == "2027+1"
-    assert ada.get("2027+0") == next(ada.entries())
+    assert replace(ada.get("2027+0"), context="") == replace(next(ada.entries()), context="")
     assert numbers(ada.entries()) == [0, 1, 2, 3, 4]
     assert numbers(ada.range(start="2027+1", end="2027+4", reverse=True)) == [3, 2, 1]
     assert numbers(ada.range(end="")) == numbers(ada.range(limit=0)) == []
@@ -198,6 +219,29 @@ def test_a_declaration_adds_and_never_changes(kv, name):
     assert kv.configure(name, r=1)["merge"] == {"/a": "sum", "/b": "set", "/c": "sum"}
     with fails("kind-fixed", "ordered"):
         kv.documents(name, ordered=True).get("k")
+
+
+@pytest.mark.filterwarnings("ignore::kvorum.KvorumWarning")
+def test_a_path_with_another_rule_than_the_declared_one_is_not_written(kv, name):
+    kv.documents(name, merge={"/lines/*/n": "max"}).put("k", {"lines": [{"id": 1, "n": 5}]})
+    mine = kv.documents(name, merge={"/lines/*/n": "sum"})
+    six = {"lines": [{"id": 1, "n": 6}]}
+    writes = [
+        lambda: mine.put("k", six, base=mine.get("k")),
+        lambda: mine.put("new", six),
+        lambda: mine.update("k", lambda old: six),
+        lambda: mine.patch("k", six),
+        lambda: mine.patch("k", set={"/lines/0/n": 6}),
+        lambda: kv.bucket(name, merge={"/lines/*/n": "sum"}).put("k", six),
+    ]
+    for write in writes:
+        with fails("bad-parameter", "rule max applies.*configure"):
+            write()
+    mine.update("k", lambda old: {**old, "a": 1})
+    mine.patch("k", {"b": 1})
+    assert mine.patch("k", set={"/c": 1}).value == {"lines": [{"id": 1, "n": 5}], "a": 1, "b": 1, "c": 1}
+    kv.configure(name, merge={"/lines/*/n": "sum"})
+    assert mine.update("k", lambda old: six).value == six
 
 
 def test_the_warning_of_a_node_is_shown_once(kv, name):

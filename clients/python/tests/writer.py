@@ -6,6 +6,10 @@ import sys
 import kvorum
 
 
+def rename(old):
+    return {"stock": old.pop("count"), **old}
+
+
 class Writer:
     def __init__(self, kv):
         self.kv = kv
@@ -21,7 +25,7 @@ class Writer:
         if found is None:
             return None
         conflicts = [[each.path, {one.writer: one.value for one in each.candidates}] for each in found.conflicts]
-        return {"value": found.value, "conflicts": conflicts}
+        return {"value": dict(found.value), "conflicts": conflicts}
 
     def save(self, key, value):
         self.documents.put(key, value, base=self.base)
@@ -48,6 +52,31 @@ class Writer:
             assert event.type == "change", event
             self.seen[event.key] = event.value
         return self.seen
+
+    def transfer(self, bucket, amount):
+        accounts = self.kv.consistent_bucket(bucket)
+
+        def move(tx):
+            a, b = (found.value if (found := tx.get(accounts, key)) else 0 for key in "ab")
+            tx.put(accounts, "a", a - amount)
+            tx.put(accounts, "b", b + amount)
+            return [a - amount, b + amount]
+
+        return self.kv.transaction(move, timeout=float(timeout))
+
+    def load(self, numbers):
+        self.documents.put_many((f"k{n}", {"n": n}) for n in numbers)
+
+    def page(self, limit, cursor):
+        found = list(self.documents.find("byN", limit=limit, cursor=cursor))
+        return [[each.key for each in found], found[-1].cursor]
+
+    def migrate(self):
+        # Only this story pays for the import.
+        from pydantic import create_model
+
+        model = create_model("Product", stock=(int, ...), credits=(int, 100))
+        self.documents = self.kv.documents(self.documents.name, model=model, migrate=rename)
 
 
 url, name, timeout = sys.argv[1:]

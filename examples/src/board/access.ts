@@ -13,7 +13,8 @@ export async function grantFor(kv: Kvorum, user: string, grantKey: string): Prom
   const projects = await listOf(projectsOfUser(kv, user));
   return signGrant(grantKey, {
     user,
-    ttl: "15m",
+    // A grant cannot be revoked, so a member who is removed keeps the project for this long.
+    ttl: "1m",
     allow: [
       { buckets: PROJECT_BUCKETS, keys: projects, rights: ["read", "write"] },
       { bucket: "memberships", keys: [keyOf(user), ...projects], rights: ["read"] },
@@ -36,6 +37,19 @@ export async function share(kv: Kvorum, project: string, by: string, user: strin
   if (!USERS.includes(user)) throw new Refusal("There is no such user.");
   await checkRoom(kv, user);
   await join(kv, project, user);
+}
+
+/** Any member may remove a member, except the last one. */
+export function unshare(kv: Kvorum, project: string, by: string, user: string): Promise<void> {
+  const members = membersOf(kv, project);
+  return kv.transaction(async (tx) => {
+    const found = await Promise.all(USERS.map((name) => tx.get(members, name)));
+    const names = USERS.filter((_name, at) => found[at] !== undefined);
+    if (!names.includes(by)) throw new Refusal("Only a member can remove a member.");
+    if (!names.some((name) => name !== user)) throw new Refusal("A project needs a member.");
+    tx.delete(members, user);
+    tx.delete(projectsOfUser(kv, user), project);
+  });
 }
 
 /** Requests that race can pass the limit by a few, for which a grant has room. */

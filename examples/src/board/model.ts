@@ -15,7 +15,7 @@ export type Project = z.output<typeof Project>;
 
 export const projectsOf = (kv: Kvorum) => kv.documents("projects", { schema: Project });
 
-const Issue = z.object({
+export const Issue = z.object({
   title: z.string().min(1).max(200),
   owner: z.string(),
   created: z.number(),

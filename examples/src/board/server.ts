@@ -5,7 +5,7 @@ import type { Kvorum } from "@kvorum/client";
 import { build } from "esbuild";
 import express, { Router, type ErrorRequestHandler, type Express } from "express";
 import { z } from "zod";
-import { createProject, grantFor, Refusal, share } from "./access.js";
+import { createProject, grantFor, Refusal, share, unshare } from "./access.js";
 import { Project, USERS } from "./model.js";
 
 interface Options {
@@ -45,35 +45,37 @@ export async function boardApp(options: Options): Promise<Express> {
 function routesOf(user: string, { kv, grantKey, urls }: Options): Router {
   const sessions = new Set<string>();
   const sessionIn = (cookies = ""): string => /(?:^|; )board=([^;]*)/.exec(cookies)?.[1] ?? "";
-  return (
-    Router()
-      // Your application checks a password here, or asks its identity provider.
-      .post("/sign-in", (_request, response) => {
-        const session = randomUUID();
-        sessions.add(session);
-        response.cookie("board", session, { path: `/${user}`, httpOnly: true, sameSite: "strict" });
-        response.redirect(303, `/${user}/`);
-      })
-      .post("/sign-out", (request, response) => {
-        sessions.delete(sessionIn(request.headers.cookie));
-        response.sendStatus(204);
-      })
-      .use((request, response, next) => {
-        if (sessions.has(sessionIn(request.headers.cookie))) next();
-        else if (request.path === "/") response.redirect("/");
-        else response.sendStatus(401);
-      })
-      .get("/", (_request, response) => response.sendFile("board.html", { root: source("public") }))
-      .get("/session", (_request, response) => response.json({ urls }))
-      .get("/grant", async (_request, response) => response.type("text").send(await grantFor(kv, user, grantKey)))
-      .post("/projects", async ({ body }, response) => {
-        response.type("text").send(await createProject(kv, user, Project.parse(body).name));
-      })
-      .post("/projects/:project/members/:member", async ({ params }, response) => {
-        await share(kv, params.project, user, params.member);
-        response.sendStatus(204);
-      })
-  );
+  return Router()
+    // Your application checks a password here, or asks its identity provider.
+    .post("/sign-in", (_request, response) => {
+      const session = randomUUID();
+      sessions.add(session);
+      response.cookie("board", session, { path: `/${user}`, httpOnly: true, sameSite: "strict" });
+      response.redirect(303, `/${user}/`);
+    })
+    .post("/sign-out", (request, response) => {
+      sessions.delete(sessionIn(request.headers.cookie));
+      response.sendStatus(204);
+    })
+    .use((request, response, next) => {
+      if (sessions.has(sessionIn(request.headers.cookie))) next();
+      else if (request.path === "/") response.redirect("/");
+      else response.sendStatus(401);
+    })
+    .get("/", (_request, response) => response.sendFile("board.html", { root: source("public") }))
+    .get("/session", (_request, response) => response.json({ urls }))
+    .get("/grant", async (_request, response) => response.type("text").send(await grantFor(kv, user, grantKey)))
+    .post("/projects", async ({ body }, response) => {
+      response.type("text").send(await createProject(kv, user, Project.parse(body).name));
+    })
+    .post("/projects/:project/members/:member", async ({ params }, response) => {
+      await share(kv, params.project, user, params.member);
+      response.sendStatus(204);
+    })
+    .post("/projects/:project/members/:member/remove", async ({ params }, response) => {
+      await unshare(kv, params.project, user, params.member);
+      response.sendStatus(204);
+    });
 }
 
 const explain: ErrorRequestHandler = (error: Error & { status?: number }, _request, response, _next) => {

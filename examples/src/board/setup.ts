@@ -4,7 +4,7 @@ import { KvorumProvider } from "@kvorum/client/yjs";
 import type { LocalCluster } from "kvorum/testing";
 import * as Y from "yjs";
 import { createProject, share } from "./access.js";
-import { issuesOf, PROJECT_BUCKETS, projectsOf, USERS } from "./model.js";
+import { Issue, issuesOf, Project, PROJECT_BUCKETS, projectsOf, USERS } from "./model.js";
 
 const ISSUES: readonly (readonly [owner: string, title: string, votes: number])[] = [
   ["Ada", "Write the release notes", 0],
@@ -21,6 +21,9 @@ const NOTES = "Release on Friday\n\n- Ada writes the announcement\n- Bob tests t
 /** Returns what the application's server needs: a client, and the key with which it signs grants. */
 export async function setUp(cluster: LocalCluster): Promise<{ kv: Kvorum; grantKey: string }> {
   const kv = await cluster.connect({ name: "Server", timeout: "30s" });
+  // A page can send anything, so the nodes check what it writes.
+  await kv.configure("projects", { schema: Project });
+  await kv.configure("issues", { schema: Issue });
   await addSample(kv);
   for (const user of USERS) await createProject(kv, user, `${user}’s list`);
 

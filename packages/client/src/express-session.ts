@@ -4,7 +4,7 @@ import session, { type SessionData } from "express-session";
 import { nextTick, utf8 } from "#platform";
 import { lasting, until, type Draft, type Expiry, type Stored } from "./adapters/changes.js";
 import type { AdapterOptions } from "./adapters/client-source.js";
-import { strictText } from "./codecs/utf8.js";
+import { strictText } from "./values/codecs/utf8.js";
 
 export interface KvorumStoreOptions extends AdapterOptions {
   /** The prefix of each session's key, so that several applications can share a bucket. Default: `sess:`. */
@@ -30,7 +30,8 @@ export class KvorumStore extends session.Store {
 
   constructor(options: KvorumStoreOptions) {
     super();
-    this.#store = new PlainStore(options, "express-session");
+    // A logout must end the session, even if another request saves it at the same moment.
+    this.#store = new PlainStore(options, "express-session", true);
     this.#prefix = options.prefix ?? "sess:";
     this.#ttl = lasting(options.ttl ?? DAY_SECONDS);
   }
@@ -146,7 +147,7 @@ function sessionIn(stored: Stored | undefined): SessionData | undefined {
   if (stored === undefined) return undefined;
   const data = JSON.parse(strictText.decode(stored.value)) as SessionData;
   // The expiry of the key is authoritative. The stored cookie can have an earlier one, after a slow request has saved
-  // the session, or after a client of release 0.2 has touched it.
+  // the session.
   if (stored.expires !== undefined && stored.expires > (expiryOf(data) ?? Infinity))
     Object.assign(data.cookie, { expires: new Date(stored.expires).toISOString() });
   return hasExpired(data) ? undefined : data;

@@ -2,17 +2,16 @@
  * The Kvorum client: typed buckets, direct connections to a key's replicas, and resolvers for conflicts.
  * @packageDocumentation
  */
-export { Bucket } from "./buckets/bucket.js";
-export type { BucketChange } from "./buckets/bucket-change.js";
-export type { Collection, ItemCalls } from "./buckets/collection.js";
-export type { WithCursor } from "./buckets/cursors.js";
-export type { Duration } from "./buckets/durations.js";
-export type { FindOptions } from "./buckets/find.js";
-export type { Resolved, Siblings, Written } from "./buckets/found.js";
-export type { ItemChanges, OfItem } from "./buckets/items.js";
-export type { Conflict } from "./buckets/lists.js";
-export type { Live, LiveOptions, LiveSource } from "./buckets/live.js";
-export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
+export { Bucket } from "./handles/bucket.js";
+export type { BucketChange } from "./options/bucket-change.js";
+export type { Collection, ItemCalls } from "./handles/bucket-collection.js";
+export type { WithCursor } from "./calls/cursors.js";
+export type { Duration } from "./base/durations.js";
+export type { Resolved, Siblings, Written } from "./calls/found.js";
+export type { ItemChanges, OfItem } from "./calls/items.js";
+export type { Conflict } from "./calls/lists.js";
+export type { Live, LiveOptions, LiveSource } from "./calls/live.js";
+export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./calls/many.js";
 export type {
   BatchOptions,
   BucketDefaults,
@@ -33,28 +32,34 @@ export type {
   UnreadableOptions,
   UpdateOptions,
   WriteOptions,
-} from "./buckets/options.js";
-export type { MergePatch, Operations } from "./buckets/patch.js";
-export type { Listed, Listing, Sorted } from "./buckets/value-lists.js";
-export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
-export type { Codec, InputOf, StoredForm } from "./codecs/codec.js";
-export { bytes, json, msgpack, text } from "./codecs/codecs.js";
-export type * from "./codecs/options.js";
-export { SchemaIssues } from "./codecs/schema-issues.js";
-export type { ConsistentCollection, ConsistentItems, ConsistentItemCalls } from "./consistent/collection.js";
-export { ConsistentBucket } from "./consistent/consistent-bucket.js";
-export type * from "./consistent/options.js";
-export type { DocumentCalls, DocumentCollection } from "./documents/collection.js";
-export { Documents } from "./documents/documents.js";
-export type { Editor, EditorOptions } from "./documents/editor.js";
-export type { ListEditor, ListItem } from "./documents/list-editor.js";
-export type * from "./documents/options.js";
-export { Lock } from "./locks/lock.js";
-export type { LockOptions, LockWaitOptions } from "./locks/take-lock.js";
-export { fileStore } from "./offline/files.js";
-export type { Offline } from "./offline/local-data.js";
-export type { OfflineStore } from "./offline/store.js";
-export type * from "./transactions/transaction.js";
+  DeleteOptions,
+  Outcome,
+  FindOptions,
+} from "./options/buckets.js";
+export type { MergePatch, Operations } from "./kinds/plain/patch.js";
+export type { Listed, Listing, Sorted } from "./calls/value-lists.js";
+export type { CountOptions } from "./calls/count.js";
+export type { ChangeHandler, SubscribeOptions } from "./calls/subscribe.js";
+export type { Change, WatchEvent, WatchOptions } from "./calls/watch.js";
+export type { Codec, InputOf, StoredForm } from "./values/codecs/codec.js";
+export { bytes, json, msgpack, text } from "./values/codecs/codecs.js";
+export type * from "./values/codecs/options.js";
+export { SchemaIssues } from "./values/codecs/schema-issues.js";
+export type { ConsistentCollection, ConsistentItems, ConsistentItemCalls } from "./handles/consistent-collection.js";
+export { ConsistentBucket } from "./handles/consistent-bucket.js";
+export type * from "./options/consistent.js";
+export type { DocumentCalls, DocumentCollection } from "./handles/document-collection.js";
+export { Documents } from "./handles/documents.js";
+export type { Editor, EditorOptions } from "./editing/editor.js";
+export type { ListEditor, ListItem } from "./editing/list-editor.js";
+export type * from "./options/documents.js";
+export { Lock } from "./handles/locks/lock.js";
+export type { LockOptions, LockWaitOptions } from "./handles/locks/take-lock.js";
+export { fileStore } from "./editing/offline/files.js";
+export type { Offline } from "./editing/offline/local-data.js";
+export type { PendingChange } from "./editing/offline/pending.js";
+export type { OfflineStore } from "./base/offline-store.js";
+export type * from "./handles/transactions/transaction.js";
 export {
   ClosedError,
   ConditionFailedError,
@@ -72,21 +77,21 @@ export {
   type Unmerged,
   type UnmergedPath,
   type Unreadable,
-} from "./errors.js";
+} from "./base/errors.js";
 export type { ItemKey, Key } from "./base/key.js";
-export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";
-export type { Answers, PartlyMerged, Question } from "./results/question.js";
-export type { QuorumReport, Sibling } from "./results/read-result.js";
-export { counter, type Counter } from "./resolvers/counter.js";
-export type { FieldRules, FieldsOptions } from "./resolvers/fields.js";
-export { Undecided, type AnyResolver, type History, type Resolver } from "./resolvers/resolver.js";
-export { resolvers, type Ordered } from "./resolvers/resolvers.js";
-export type { ThreeWayOptions } from "./resolvers/three-way.js";
-export { union } from "./resolvers/union.js";
+export { connect, Kvorum, type ConnectOptions } from "./handles/kvorum.js";
+export type { Answers, PartlyMerged, Question } from "./base/results/question.js";
+export type { QuorumReport, Sibling } from "./base/results/read-result.js";
+export { counter, type Counter } from "./values/resolvers/counter.js";
+export type { FieldRules, FieldsOptions } from "./values/resolvers/fields.js";
+export { Undecided, type AnyResolver, type History, type Resolver } from "./values/resolvers/resolver.js";
+export { resolvers, type Ordered } from "./values/resolvers/resolvers.js";
+export type { ThreeWayOptions } from "./values/resolvers/three-way.js";
+export { union } from "./values/resolvers/union.js";
 export { signGrant, type GrantListOptions, type GrantOptions } from "./sign-grant.js";
-export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
+export { REQUEST_CHANNEL, type RequestTrace } from "./port/trace.js";
 export type { Token } from "./connection/tokens.js";
-export type { TlsOptions } from "./tls/tls-options.js";
+export type { TlsOptions } from "./base/tls/tls-options.js";
 export type {
   BucketConfig,
   GrantEntry,

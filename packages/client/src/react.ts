@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 export { useEditor, type EditorSource, type EditorState, type UseEditorOptions } from "./react/use-editor.js";
-export type { LiveSource } from "./buckets/live.js";
+export type { LiveSource } from "./calls/live.js";
 export { useLive, type LiveState, type UseLiveOptions } from "./react/use-live.js";
 export {
   useListEditor,

@@ -6,15 +6,14 @@ import {
   grantLengthProblem,
   grantLimitsProblem,
   grantUserProblem,
-  hasList,
   sharedLimits,
   tokenIdOfGrantKey,
   type GrantEntry,
   type GrantLimits,
   type GrantListEntry,
 } from "@kvorum/core/client";
-import { secondsOf, type Duration } from "./buckets/durations.js";
-import { ValidationError } from "./errors.js";
+import { secondsOf, type Duration } from "./base/durations.js";
+import { ValidationError } from "./base/errors.js";
 
 /** What {@link signGrant} signs. */
 export interface GrantOptions {
@@ -41,11 +40,10 @@ export interface GrantListOptions extends Omit<GrantOptions, "allow"> {
 
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
 /**
- * The longest grant that release 0.4 accepts (3,000 characters), less the signature. A grant up to this length keeps
- * its entries as they were given. A longer one is shortened by combining entries into lists, which release 0.4 cannot
- * read.
+ * A grant up to this length keeps its entries as they were given, which is how their author will want to read them. A
+ * longer one is shortened by combining entries into lists.
  */
-const AS_GIVEN_CHARS_MAX = 3_000 - 44;
+const AS_GIVEN_CHARS_MAX = 3_000;
 
 /**
  * Returns a grant: a JWT that a user's client sends in place of a token. Call it on your server, because the grant key
@@ -73,7 +71,7 @@ export async function signGrant(grantKey: string, options: GrantListOptions): Pr
   const textOf = (allow: readonly GrantListEntry[]): string =>
     [
       { alg: "HS256", typ: "JWT", kid },
-      { sub: options.user, exp, allow: options.limits === undefined ? allow : withList(allow), limits: options.limits },
+      { sub: options.user, exp, allow, limits: options.limits },
     ]
       .map((part) => encodeBase64url(utf8.encode(JSON.stringify(part))))
       .join(".");
@@ -85,15 +83,6 @@ export async function signGrant(grantKey: string, options: GrantListOptions): Pr
   const grant = `${signed}.${encodeBase64url(new Uint8Array(await subtle.sign("HMAC", key, utf8.encode(signed))))}`;
   refuse(grantLengthProblem(grant));
   return grant;
-}
-
-/**
- * Returns equivalent entries of which at least one has a list, such as `buckets: [name]`. It is used for grants with
- * `limits`: a node of release 0.4 would silently ignore the limits, but it rejects a grant that has a list (I1281).
- */
-function withList(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
-  if (allow.some(hasList)) return allow;
-  return allow.map(({ bucket, ...entry }) => ({ ...entry, buckets: [bucket] }) as GrantListEntry);
 }
 
 /**

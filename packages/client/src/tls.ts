@@ -2,6 +2,6 @@
  * Exports the certificate functions for the other packages of Kvorum. They are separate from internal.ts, so that a
  * command of the CLI need not load the whole client. Not for users.
  */
-export { datesAdvice, namedIn } from "./tls/certified.js";
-export * from "./tls/pem.js";
-export * from "./tls/tls-files.js";
+export { datesAdvice, namedIn } from "./base/tls/certified.js";
+export * from "./base/tls/pem.js";
+export * from "./base/tls/tls-files.js";

@@ -1,6 +1,6 @@
 /** A client whose node in memory lies behind a link that the test controls. */
 import { onTestFinished } from "vitest";
-import { Kvorum } from "../src/kvorum.js";
+import { Kvorum } from "../src/handles/kvorum.js";
 import { systemClock } from "../src/base/system-clock.js";
 import { startMemoryNode } from "../src/testing/memory-node.js";
 

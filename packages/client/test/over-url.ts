@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Clock } from "@kvorum/core";
 import { open } from "kvorum";
-import type { ClientDefaults } from "../src/buckets/options.js";
+import type { ClientDefaults } from "../src/options/buckets.js";
 import { RawClient } from "../src/connection/raw-client.js";
 import { FakeKvorum, openFake as openInMemory } from "../src/testing.js";
 import { startMemoryNode as startInMemory } from "../src/testing/memory-node.js";
-import type { Transport } from "../src/transports/transport.js";
+import type { Transport } from "../src/port/transport.js";
 
 export * from "../src/testing.js";
 export { memoryNode } from "../src/testing/memory-node.js";

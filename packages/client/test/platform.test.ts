@@ -1,8 +1,8 @@
 /** What pages get for `#platform` gives the same results as what Node.js gets (I1030). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import * as node from "../src/platform/node.js";
-import * as web from "../src/platform/web.js";
+import * as node from "../src/base/platform/node.js";
+import * as web from "../src/base/platform/web.js";
 
 /** Not at the start of its buffer, as most bytes of a frame. */
 const anyBytes = fc.uint8Array({ maxLength: 300, size: "max" }).map((bytes) => Uint8Array.of(7, ...bytes).subarray(1));
@@ -14,7 +14,7 @@ test("both have the same exports", () => {
 test("the hashes are the same, so that a page finds the keys and the idempotency keys of a server", async () => {
   const ofNode = await node.loadHash64();
   const ofWeb = await web.loadHash64();
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes, fc.option(fc.bigInt(0n, 2n ** 64n - 1n), { nil: undefined }), (bytes, seed) => {
       expect(ofWeb(bytes, seed)).toBe(ofNode(bytes, seed));
       expect(web.sha256(bytes)).toEqual(node.sha256(bytes));
@@ -25,8 +25,8 @@ test("the hashes are the same, so that a page finds the keys and the idempotency
   );
 });
 
-test("bytes and texts are converted alike, also a context that was cut", () => {
-  fc.assert(
+test("bytes and texts are converted alike, also a context that was cut", async () => {
+  await fc.assert(
     fc.property(anyBytes, fc.nat(400), fc.string({ unit: "binary" }), (bytes, length, text) => {
       expect([web.base64url(bytes), web.hex(bytes)]).toEqual([node.base64url(bytes), node.hex(bytes)]);
       const cut = node.base64url(bytes).slice(0, length);
@@ -36,7 +36,7 @@ test("bytes and texts are converted alike, also a context that was cut", () => {
   );
 });
 
-test("a page takes values for equal only if Node.js does, and a copy for equal to its original", () => {
+test("a page takes values for equal only if Node.js does, and a copy for equal to its original", async () => {
   const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true, maxDepth: 2 };
   const alike = [0, -0, "0", 0n, [0], { 0: 0 }, [], {}, null, undefined, /a/, /b/, new URL("a:a"), new URL("a:b")];
   const holders = [0, 1].flatMap((n) => [
@@ -48,7 +48,7 @@ test("a page takes values for equal only if Node.js does, and a copy for equal t
   ]);
   const values = [...alike, ...holders];
   for (const a of values) for (const b of values) expect(web.isDeepStrictEqual([a], [b])).toBe(Object.is(a, b));
-  fc.assert(fc.property(fc.anything(kinds), (value) => web.isDeepStrictEqual(value, structuredClone(value))));
+  await fc.assert(fc.property(fc.anything(kinds), (value) => web.isDeepStrictEqual(value, structuredClone(value))));
   const circle: unknown[] = [];
   circle.push(circle);
   expect(web.inFull(circle)).toBe("[[Circular 0]]");

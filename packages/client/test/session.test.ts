@@ -5,11 +5,11 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { Kvorum } from "@kvorum/client/internal";
 import { json, resolvers, type Bucket } from "@kvorum/client";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../src/connection/request-options.js";
-import type { ReadResult } from "../src/results/read-result.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../src/port/request-options.js";
+import type { ReadResult } from "../src/base/results/read-result.js";
 import { startMemoryNode } from "../src/testing/memory-node.js";
 import { SessionTransport } from "../src/transports/session.js";
-import { TransportAround } from "../src/transports/around.js";
+import { TransportAround } from "../src/port/around.js";
 
 /** A store that can return an old result for a number of reads, separately for reads of all replicas. */
 class Forgetful extends TransportAround {

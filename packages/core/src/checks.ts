@@ -22,6 +22,7 @@ export * from "./base/limits.js";
 export * from "./base/memory-shares.js";
 export * from "./base/names.js";
 export * from "./base/shell.js";
+export * from "./base/text-type.js";
 export * from "./base/ttl.js";
 export { coverageText, narrowingText } from "./links/narrowing.js";
 export * from "./merging/values/answers.js";
@@ -39,3 +40,4 @@ export { bareCursor, boundCursor, KEY_CURSOR_MARK } from "./ordering/list-cursor
 export { indexesToBuild, indexNameProblem, indexSettingsProblem } from "./node/api/index-settings.js";
 export { WEIGHT_DEFAULT, WEIGHT_MAX } from "./ring/membership-log.js";
 export { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "./ordering/index-values.js";
+export { settingNames } from "./node/api/bucket-change.js";

@@ -32,13 +32,13 @@ export * from "./merging/values/json.js";
 export { mergeVersions } from "./merging/read/merge.js";
 export * from "./merging/values/patch.js";
 export { PATCH_VALUE } from "./merging/write/patching.js";
-export { continuesSave } from "./merging/write/successive.js";
 export { stepTo, takeApart } from "./merging/values/shapes.js";
 export { hasReceipt, withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
 export { namesOfPointer } from "./merging/values/paths.js";
 export { RuleCheck } from "./merging/write/rule-check.js";
 export { startIn } from "./merging/write/derived.js";
+export { changesOfWrite } from "./merging/record/earlier-values.js";
 export { recordOfWrite } from "./merging/write/recording.js";
 export {
   RulesAt,
@@ -52,7 +52,7 @@ export type { ChangesSetting, MergeRule, MergeRules } from "./merging/values/rul
 export * from "./merging/read/settings.js";
 export type * from "./merging/types.js";
 export * from "./node/api/api.js";
-export { bucketChangeProblem, bucketEditProblem } from "./node/api/bucket-change.js";
+export { bucketChangeProblem, bucketEditProblem, changeNames } from "./node/api/bucket-change.js";
 export { clusterIdText } from "./node/api/identity.js";
 export type * from "./node/api/bucket-indexes.js";
 export {
@@ -65,6 +65,8 @@ export {
 export type { IndexSetting, IndexSettings } from "./node/api/index-settings.js";
 export type * from "./node/api/ranges.js";
 export { indexFilterProblem, type IndexFilter, type IndexValue } from "./ordering/index-values.js";
+export * from "./node/api/subscriptions.js";
+export type * from "./wire/subscription-messages.js";
 export type { WatchQuery } from "./node/api/watch.js";
 export * from "./ordering/list-cursor.js";
 export type * from "./ports/clock.js";
@@ -84,14 +86,16 @@ export { touchOf } from "./versions/touch.js";
 export { clockJson, VersionVector } from "./versions/version-vector.js";
 export type * from "./wire/client-messages.js";
 export * from "./wire/frame.js";
+export * from "./wire/protocol.js";
 export * from "./wire/handshake.js";
 export type * from "./wire/message-set.js";
 export { messagesOfClients } from "./wire/messages-of-clients.js";
 export * from "./wire/refusal.js";
 export type * from "./wire/messages.js";
-export * from "./wire/operation-tag.js";
+export * from "./node/api/operation-tag.js";
 export { READ_ON_REQUEST, type DocumentWrite } from "./wire/put-messages.js";
 export {
+  cursorAfter,
   keysToWatch,
   rightsToWatch,
   type ClientWatch,
@@ -99,3 +103,7 @@ export {
   type KeyChange,
   type WatchScope,
 } from "./wire/watch-messages.js";
+export { asPurging } from "./versions/operation.js";
+export type { Issue } from "./base/failure.js";
+export type { SchemaValidator, Violation } from "./base/primitives.js";
+export type { JsonSchema } from "./node/api/schema-setting.js";

@@ -44,7 +44,7 @@ export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";
 export { findBucketMeant, listConflictsIn } from "./node/access/bucket-meant.js";
 export { WRONG_TREE } from "./node/anti-entropy/tree-keeper.js";
-export { defaultBucketSettings } from "./node/api/bucket-change.js";
+export { defaultBucketSettings, type EverySetting } from "./node/api/bucket-change.js";
 export type * from "./node/api/cuts.js";
 export type * from "./node/api/functions.js";
 export * from "./node/updates/functions/write-siblings.js";
@@ -69,7 +69,7 @@ export { decodeOwnTicks, loadWitnessed, ownTicksMetaName } from "./node/boot/tic
 export type { Tick } from "./wire/start-messages.js";
 export { adviceForCopy } from "./node/membership/members/refusals.js";
 export { reinstate, type Reinstated } from "./node/start/reinstating.js";
-export { OLD_MEMBERS_STEPS, oldMembersIn } from "./node/membership/members/old-members.js";
+export { oldMembersIn } from "./node/membership/members/too-old.js";
 export { restoredTokens, type RestoredToken } from "./node/start/restored-tokens.js";
 export { beginJoining, beginNewCluster, copyOf, type CopyOf } from "./node/start/restoring.js";
 export type { AccessOptions, StartOptions } from "./node/start/start-options.js";
@@ -100,7 +100,7 @@ export { COPYING, STABLE, SWITCHING } from "./ring/assignment.js";
 export { assignmentProblem } from "./ring/assignment-check.js";
 export { decodeAssignments } from "./ring/assignment-codec.js";
 export type { CausalContext } from "./versions/context.js";
-export { asExpiring, asRestoring } from "./versions/operation.js";
+export { asExpiring, asPurging, asRestoring, type PurgeScope } from "./versions/operation.js";
 export {
   conflictReasons,
   conflictStory,
@@ -115,8 +115,8 @@ export {
 export { operationsOf } from "./versions/retries.js";
 export { isEmptied } from "./versions/emptied.js";
 export { withSharedExpiry } from "./versions/shared-expiry.js";
-export { allMessages, conflictOrders } from "./wire/messages.js";
-export { encodeHttpEdit, httpEditIn, type HttpEdit } from "./wire/http-edit.js";
+export { allMessages } from "./wire/all-messages.js";
+export { conflictOrders } from "./wire/messages.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { keysToFind, rightsToFind } from "./wire/range-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";
@@ -131,3 +131,5 @@ export * from "./node/api/link-status.js";
 export * from "./node/api/links.js";
 export type * from "./ports/link-transport.js";
 export { all, run, wait, type Task } from "./base/task.js";
+export { checkPut } from "./node/plans/demands.js";
+export { schemaText } from "./node/api/schema-setting.js";

@@ -9,8 +9,6 @@ export const rarePaths = [
   "a merge was judged",
   "a document had a question",
   "an update of a document ran again",
-  "an update of a document needed no read",
-  "the retry of an update found its remembered value stale",
   "retried",
   "sent again after it was done",
   "a write was retried after all members had restarted",
@@ -58,7 +56,15 @@ export const rarePaths = [
   "failed: clock-skew",
 ] as const;
 
-export type RarePath = (typeof rarePaths)[number];
+/** Only runs with `--subscribing` take these. */
+export const subscriptionPaths = [
+  "a worker crashed",
+  "a worker outlasted its lease",
+  "a subscription started over",
+  "a subscription's copy was judged",
+] as const;
+
+export type RarePath = (typeof rarePaths | typeof subscriptionPaths)[number];
 
 const known: ReadonlySet<string> = new Set(rarePaths);
 

@@ -17,7 +17,7 @@ const types = join(root, "node_modules/@types");
 const compilerOptions = {
   strict: true,
   noUncheckedIndexedAccess: true,
-  // With these two, Node.js 22.18 runs a program without a compiler, as the page for starting says.
+  // With these two, Node.js runs a program without a compiler, as the page for starting says.
   erasableSyntaxOnly: true,
   verbatimModuleSyntax: true,
   module: "nodenext",

@@ -1,3 +1,8 @@
+import { isDeepStrictEqual } from "node:util";
+
+const asConflicts = (reading) =>
+  JSON.parse(JSON.stringify(reading).replaceAll('"kind":"unknown"', '"kind":"conflict"'));
+
 /** The releases whose readings `takeOutRacedDelete` corrects. */
 export const BEFORE_04 = ["cddfcbf4", "e7eaa80e"];
 
@@ -21,6 +26,20 @@ export const corrections = [
     what: "Of concurrent insertions at one place, the elements or lines that looked alike counted once.",
     applies: (_, { document: then }, { document: now }) => hasOnlyMoreItems(then, now),
   },
+  {
+    release: "cddfcbf4",
+    what: "A move in a list was dropped beside a write without a context.",
+    applies: ({ bucket, key }) => bucket === "by" && key === "k5",
+  },
+  ...["cddfcbf4", "e7eaa80e", "4c1a4222", "0.5.0", "0.6.0"].map((release) => ({
+    release,
+    what: "The conflict of two counters that were each created after a delete had the kind `unknown`.",
+    applies: ({ bucket, key }, then, now) =>
+      bucket.startsWith("sum") &&
+      key === "k2" &&
+      !isDeepStrictEqual(then, now) &&
+      isDeepStrictEqual(asConflicts(then), now),
+  })),
 ];
 
 /**

@@ -1,5 +1,5 @@
-/** Stores a release's manual with its packages. Only the last release's is needed, so it replaces the one before. */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+/** Stores a release's manual with its packages. */
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 import { keptPagesOf, type KeptPage } from "./kept-pages.js";
@@ -10,12 +10,11 @@ export interface KeptManual {
   readonly files: Readonly<Record<string, string>>;
 }
 
-const RELEASES = "test/upgrade/releases";
 const PACKAGES = { server: "kvorum", client: "@kvorum/client", core: "@kvorum/core", store: "@kvorum/store" };
 const CODE = /^(package\.json|(bin|dist|node_modules)\/(?!console\/).*\.([cm]?js|json))$/;
 
 /** `root`: the release's checkout, which is built. */
-export function keepManual(root: string, name: string): void {
+export function keepManual(root: string, file: string): void {
   const files: Record<string, string> = {};
   for (const [folder, packageName] of Object.entries(PACKAGES)) {
     const from = join(root, "packages", folder);
@@ -24,7 +23,6 @@ export function keepManual(root: string, name: string): void {
         files[`${packageName}/${path}`] = readFileSync(join(from, path), "utf8");
   }
   const manual: KeptManual = { pages: keptPagesOf(root), files };
-  for (const earlier of readdirSync(RELEASES)) if (earlier.includes(".manual.")) rmSync(join(RELEASES, earlier));
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
-  writeFileSync(join(RELEASES, `${name}.manual.json.br`), brotliCompressSync(JSON.stringify(manual), { params }));
+  writeFileSync(file, brotliCompressSync(JSON.stringify(manual), { params }));
 }

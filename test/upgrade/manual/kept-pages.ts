@@ -44,7 +44,7 @@ function kept({ path, steps, programs }: Page, hasOwnNodes: boolean): KeptPage {
   );
   const compiled = programs.map(({ name, code }) => [
     name,
-    transformSync(code, { loader: "ts", target: "node20" }).code,
+    transformSync(code, { loader: "ts", target: "node26" }).code,
   ]);
   return { name: path, hasOwnNodes, blocks, programs: Object.fromEntries(compiled) as KeptPage["programs"] };
 }

@@ -1,26 +1,39 @@
 """The blocking client of Kvorum. `kvorum.aio` has the same calls for asyncio."""
 
 from . import aio
-from ._blocking import Bucket, Client, ConsistentBucket, Documents, connect
-from ._errors import ConflictError, KvorumError, KvorumWarning, ValidationError
+from ._blocking import Bucket, Client, ConsistentBucket, Documents, Lock, Transaction, connect
+from ._errors import (
+    ConditionFailedError,
+    ConflictError,
+    Issue,
+    KvorumError,
+    KvorumWarning,
+    TimeoutError,
+    ValidationError,
+)
 from ._results import Candidate, Conflict, Document, Event, Resolved, Snapshot, Versioned
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "Bucket",
     "Candidate",
     "Client",
+    "ConditionFailedError",
     "Conflict",
     "ConflictError",
     "ConsistentBucket",
     "Document",
     "Documents",
     "Event",
+    "Issue",
     "KvorumError",
     "KvorumWarning",
+    "Lock",
     "Resolved",
     "Snapshot",
+    "TimeoutError",
+    "Transaction",
     "ValidationError",
     "Versioned",
     "aio",

@@ -6,7 +6,7 @@ import os
 import re
 import ssl
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 from urllib.parse import quote, urlsplit
 
@@ -15,10 +15,14 @@ from ._json import has_surrogate
 
 Duration = float | timedelta
 """A number is in seconds."""
+Moment = int | datetime
+"""A number is in milliseconds since the Unix epoch, as the `expires` of a read is."""
 Tls = str | os.PathLike[str] | ssl.SSLContext
 
 # The nodes remember an idempotency key for ten minutes, so a later retry would be applied again.
 _TIMEOUT_MAX = 300
+# The year 1980. A smaller number is in seconds by mistake, and the value would expire at once.
+_EXPIRES_MIN = 315_532_800_000
 _EXAMPLE = '"http://127.0.0.1:7400"'
 
 
@@ -105,8 +109,22 @@ def timeout_of(timeout: Duration) -> float:
     return seconds
 
 
-def ttl_header(ttl: Duration | None) -> dict[str, str]:
-    return {} if ttl is None else {"Kvorum-TTL": str(math.ceil(seconds_of(ttl, "ttl")))}
+def expiry_fields(ttl: Duration | None, expires: Moment | None) -> dict[str, int]:
+    """When a value expires, as an operation of a batch or a transaction says it."""
+    if expires is None:
+        return {} if ttl is None else {"ttl": math.ceil(seconds_of(ttl, "ttl"))}
+    if ttl is not None:
+        raise bad_parameter("a write takes ttl or expires, but not both")
+    if isinstance(expires, datetime) and expires.tzinfo is not None:
+        return {"expires": round(expires.timestamp() * 1000)}
+    if not isinstance(expires, int) or expires < _EXPIRES_MIN:
+        raise bad_parameter(f"expires is a datetime with a time zone, or milliseconds since 1970; it is {expires!r}")
+    return {"expires": expires}
+
+
+def expiry_header(ttl: Duration | None, expires: Moment | None = None) -> dict[str, str]:
+    names = {"ttl": "Kvorum-TTL", "expires": "Kvorum-Expires"}
+    return {names[name]: str(value) for name, value in expiry_fields(ttl, expires).items()}
 
 
 def context_header(context: str | None) -> dict[str, str]:

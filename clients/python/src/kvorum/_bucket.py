@@ -3,13 +3,13 @@
 from collections.abc import Callable
 from typing import Any, Literal
 
-from ._arguments import OMITTED, Duration, Omitted, context_header, ttl_header
+from ._arguments import OMITTED, Duration, Moment, Omitted, context_header, expiry_header
 from ._cluster import Cluster
-from ._codecs import Codec, checked_codec, decode, encode, kept_expiry
+from ._codecs import Codec, kept_expiry
 from ._declaration import Declaration
 from ._errors import ConflictError, ValidationError, bad_parameter
 from ._keyspace import Change, Json, Keyspace, Quorum
-from ._results import Resolved, conflicts_in
+from ._results import Resolved, conflicts_in, extras_in
 
 Resolve = Callable[[list[Any]], Any] | Literal["merge", "newest"]
 
@@ -29,10 +29,10 @@ class Bucket(Keyspace[Resolved]):
     ) -> None:
         if not callable(resolve) and resolve not in ("merge", "newest", None):
             raise bad_parameter(f'resolve is "merge", "newest", a function or None, not {resolve!r}')
-        if resolve == "merge" and codec == "bytes":
+        if resolve == "merge" and codec.name == "bytes":
             raise bad_parameter('resolve="merge" needs the codec "json" or "text"')
         super().__init__(cluster, name, declaration, r, w)
-        self._codec = checked_codec(codec)
+        self._codec = codec
         self._resolve = resolve
         self._siblings = "merge" if resolve == "merge" else None
 
@@ -43,6 +43,7 @@ class Bucket(Keyspace[Resolved]):
         *,
         context: str | Omitted | None = OMITTED,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Resolved:
@@ -51,13 +52,19 @@ class Bucket(Keyspace[Resolved]):
         Without a context it replaces nothing, so an existing value stays as a sibling of the new one.
         """
         with self._cluster.call(timeout) as call:
-            headers, body = encode(self._codec, value)
-            headers |= ttl_header(ttl) | ({} if context is OMITTED else context_header(context))
+            headers, body = self._encode(value)
+            headers |= expiry_header(ttl, expires) | ({} if context is OMITTED else context_header(context))
             reply = await self._write(call, "PUT", key, headers, body, idempotency_key=idempotency_key)
             return Resolved(*self._names(key), value, reply.response.headers.get("Kvorum-Context", ""), 1)
 
     async def update(
-        self, key: str, change: Change, *, ttl: Duration | None = None, timeout: Duration | None = None
+        self,
+        key: str,
+        change: Change,
+        *,
+        ttl: Duration | None = None,
+        expires: Moment | None = None,
+        timeout: Duration | None = None,
     ) -> Resolved:
         """Calls `change` once with the resolved value, or with None, and replaces the versions that it has read."""
         with self._cluster.call(timeout) as call:
@@ -66,8 +73,10 @@ class Bucket(Keyspace[Resolved]):
                 item = await self._read(call, key)
                 old = (await self._found(item)).value if item["siblings"] else None
                 value = await self._changed(call, change, old)
-                headers, body = encode(self._codec, value)
-                headers |= context_header(item["context"]) | (ttl_header(ttl) or kept_expiry(item["siblings"]))
+                headers, body = self._encode(value)
+                headers |= context_header(item["context"]) | (
+                    expiry_header(ttl, expires) or kept_expiry(item["siblings"])
+                )
                 reply = await self._write(call, "PUT", key, headers, body)
             return Resolved(*self._names(key), value, reply.response.headers.get("Kvorum-Context", ""), 1)
 
@@ -76,16 +85,35 @@ class Bucket(Keyspace[Resolved]):
         key: str,
         *,
         context: str | None = "current",
+        purge: bool = False,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> None:
-        """Deletes the current versions, or only those that the `context` of a read covers."""
+        """Deletes the current versions, or only those that the `context` of a read covers.
+
+        With `purge`, it also erases the history of the key, on every node.
+        """
         with self._cluster.call(timeout) as call:
-            await self._write(call, "DELETE", key, context_header(context), idempotency_key=idempotency_key)
+            await self._delete(call, key, context, purge, idempotency_key)
+
+    async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:
+        """Writes the resolved value again, with a new time to live, or none with 0. Returns whether there was one."""
+        with self._cluster.call(timeout) as call:
+            await self._declaration.ensure(call, writes=True)
+            item = await self._read(call, key)
+            if item["siblings"]:
+                headers, body = self._encode((await self._found(item)).value)
+                await self._write(
+                    call, "PUT", key, headers | context_header(item["context"]) | expiry_header(ttl), body
+                )
+            return bool(item["siblings"])
+
+    def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
+        return self._codec.encode(value)
 
     async def _found(self, item: Json) -> Resolved:
         key, context = item["key"], item.get("context") or ""
-        values = [decode(self._codec, key, sibling) for sibling in item["siblings"]]
+        values = [self._codec.decode(key, sibling) for sibling in item["siblings"]]
         if len(values) == 1 or self._resolve == "newest":
             value = values[-1]
         elif callable(self._resolve):
@@ -99,4 +127,4 @@ class Bucket(Keyspace[Resolved]):
             error = ConflictError("conflict", f"{key!r} has {len(values)} concurrent values (siblings) {why}")
             error.siblings, error.context, error.conflicts = values, context, conflicts_in(item)
             raise error
-        return Resolved(key, item.get("sort"), value, context, len(item["siblings"]))
+        return Resolved(key, item.get("sort"), value, context, len(item["siblings"]), **extras_in(item))

@@ -1,19 +1,23 @@
 """The client, which opens buckets."""
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any
 
 from ._arguments import Duration, Tls, header_of, segment_of, timeout_of, tls_of, urls_of
+from ._asyncio import AsyncIO
 from ._bucket import Bucket, Resolve
 from ._cluster import Cluster, Request
-from ._codecs import Codec
+from ._codecs import Codec, CodecName
 from ._consistent import ConsistentBucket
 from ._declaration import Declaration
 from ._documents import Documents
 from ._errors import bad_parameter
-from ._io import IO, AsyncIO
+from ._io import IO
 from ._json import dumps
 from ._keyspace import Quorum
+from ._locks import Lock
+from ._models import Migrate, Plain, model_of, schema_of
+from ._transactions import transact
 
 MergeRules = Mapping[str, str | Mapping[str, str]]
 Indexes = Mapping[str, Mapping[str, Any]]
@@ -57,6 +61,8 @@ class Client:
         self,
         name: str,
         *,
+        model: Any = None,
+        migrate: Migrate | None = None,
         initial: Any = None,
         merge: MergeRules | None = None,
         indexes: Indexes | None = None,
@@ -67,16 +73,17 @@ class Client:
         """Opens a bucket of JSON documents. `initial` is the value that an edit of a missing key starts from.
 
         The first call adds the `merge` rules and `indexes` that the bucket lacks, and makes it `ordered` if asked.
+        With a Pydantic `model`, values are its instances. `migrate` converts the stored values that it refuses.
         """
         declaration = self._declare(name, merge=merge, indexes=indexes, ordered=ordered)
-        return Documents(self._cluster, name, declaration, initial, r, w)
+        return Documents(self._cluster, name, declaration, model_of(model, migrate), initial, r, w)
 
     def bucket(
         self,
         name: str,
         *,
         resolve: Resolve | None = None,
-        codec: Codec = "json",
+        codec: CodecName = "json",
         merge: MergeRules | None = None,
         indexes: Indexes | None = None,
         ordered: bool = False,
@@ -89,14 +96,37 @@ class Client:
         gets the list of values. Without it, a read of siblings raises a ConflictError.
         """
         declaration = self._declare(name, merge=merge, indexes=indexes, ordered=ordered)
-        return Bucket(self._cluster, name, declaration, codec, resolve, r, w)
+        return Bucket(self._cluster, name, declaration, Codec(codec, Plain()), resolve, r, w)
 
     def consistent_bucket(
-        self, name: str, *, codec: Codec = "json", indexes: Indexes | None = None, ordered: bool = False
+        self,
+        name: str,
+        *,
+        model: Any = None,
+        migrate: Migrate | None = None,
+        codec: CodecName = "json",
+        indexes: Indexes | None = None,
+        ordered: bool = False,
     ) -> ConsistentBucket:
         """Opens a strongly consistent bucket. The first call makes an empty bucket consistent."""
         declaration = self._declare(name, consistency="consistent", indexes=indexes, ordered=ordered)
-        return ConsistentBucket(self._cluster, name, declaration, codec)
+        return ConsistentBucket(self._cluster, name, declaration, Codec(codec, model_of(model, migrate)))
+
+    async def transaction(self, function: Callable[[Any], Any], *, timeout: Duration = 30) -> Any:
+        """Calls `function` with a `Transaction`, commits its writes together, and returns its result.
+
+        If a key that it has read changes first, it runs again, so it must not have side effects. If it raises an
+        error, nothing is written. `timeout` covers all runs.
+        """
+        with self._cluster.call(timeout) as call:
+            return await transact(self._cluster, call, function)
+
+    def lock(self, name: str, *, ttl: Duration = 30, timeout: Duration | None = None, bucket: str = "_locks") -> Lock:
+        """A lock for `with`, which waits for it, by default without a limit.
+
+        The holder renews it in the background. If the holder dies, it becomes free after `ttl`.
+        """
+        return Lock(self._cluster, self.consistent_bucket(bucket, codec="text"), name, ttl, timeout)
 
     def _declare(self, name: str, **settings: Any) -> Declaration:
         """Equal declarations share one object, so a program may open a bucket for each request."""
@@ -110,7 +140,12 @@ class Client:
         return self._declarations.setdefault((bucket, declared), Declaration(self._cluster, bucket, declared))
 
     async def configure(self, name: str, /, *, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes the named settings of a bucket, such as `conflicts="lww"`, and returns all. None resets one."""
+        """Changes the named settings of a bucket, such as `conflicts="lww"`, and returns all. None resets one.
+
+        `schema` is a JSON Schema or a Pydantic model, which the nodes then enforce on the writes of all clients.
+        """
+        if "schema" in settings:
+            settings["schema"] = schema_of(settings["schema"])
         bucket = segment_of(name, "the bucket's name")
         request = Request("PATCH", f"/v1/buckets/{bucket}", body=dumps(settings).encode(), is_timed=False, writes=True)
         with self._cluster.call(timeout) as call:
@@ -122,11 +157,11 @@ class Client:
         """Closes all connections. Later calls fail with the code "closed"."""
         await self._cluster.close()
 
-    async def __aenter__(self) -> "Client":
+    async def __aenter__(self) -> Client:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
 
-    def __await__(self) -> Generator[Any, None, "Client"]:
+    def __await__(self) -> Generator[Any, None, Client]:
         return self.__aenter__().__await__()

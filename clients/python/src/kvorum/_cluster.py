@@ -1,26 +1,27 @@
 """Sends a request to the cluster: one deadline, retries of the identical request, and failover between nodes."""
 
 import random
+import re
 import ssl
 import sys
-import threading
 import time
 import warnings
-from collections.abc import AsyncIterator, Collection, Mapping
-from contextlib import aclosing, asynccontextmanager
+from collections.abc import AsyncGenerator, AsyncIterator, Collection, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
-from weakref import WeakValueDictionary
 
 import httpx
 
 from ._arguments import Duration, text_of, timeout_of
-from ._errors import KvorumError, KvorumWarning, ValidationError, bad_parameter
-from ._io import IO, REQUESTS_MAX, Semaphore
-from ._json import loads
+from ._errors import KvorumError, KvorumWarning, bad_parameter, error_in, error_of
+from ._io import IO
+from ._json import loads_response
 
-_INVALID = {"bad-parameter", "bad-context", "kind-fixed", "too-large", "idempotency-mismatch", "unpatchable"}
+# httpx reports most timeouts itself, and better. This is the time that it gets for that.
+_GRACE = 0.05
+_NUMERIC_HOST = re.compile(r"https?://(\[.*\]|[\d.]+)(:\d+)?$")
 
 
 class Call:
@@ -35,15 +36,18 @@ class Call:
     def left(self) -> float:
         return max(0.0, self._deadline - time.monotonic())
 
+    def spent_ms(self) -> int:
+        return round((self.timeout - self.left()) * 1000)
+
     def next_pause(self) -> float:
         """Exponential backoff with jitter."""
         self._pause = min(2 * self._pause, 0.5)
         return min(self.left(), self._pause * random.uniform(0.5, 1))
 
     def timed_out(self, why: str) -> KvorumError:
-        return KvorumError("timeout", f"the call did not finish within {self.timeout:g} s: {why}")
+        return error_of("timeout", f"the call did not finish within {self.timeout:g} s: {why}")
 
-    def __enter__(self) -> "Call":
+    def __enter__(self) -> Call:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -65,8 +69,8 @@ class Request:
     """Whether this is the write that the program has asked for, and so decides an error's effect."""
     is_timed: bool = True
     """Whether the route takes the parameter `timeout`."""
-    is_stream: bool = False
-    """Whether the caller reads the body of a successful response itself."""
+    silence: float | None = None
+    """Set for a stream, which fails after this many seconds without bytes."""
 
 
 @dataclass
@@ -74,12 +78,12 @@ class Reply:
     node: str
     response: httpx.Response
     body: bytes
-    timeouts: dict[str, float]
-    """httpx looks up the timeout for a stream's body here, when the caller begins to read it."""
+    """Of a stream, only the first bytes."""
+    rest: AsyncGenerator[bytes]
 
     def json(self) -> dict[str, Any]:
         try:
-            document = loads(self.body)
+            document = loads_response(self.body)
         except ValueError:
             document = None
         if not isinstance(document, dict):
@@ -90,10 +94,7 @@ class Reply:
         """The error that the response reports, as a problem document (RFC 9457)."""
         if b'"urn:kvorum:' not in self.body:
             return self._foreign()
-        problem = self.json()
-        code = problem["type"].removeprefix("urn:kvorum:")
-        kind = ValidationError if code in _INVALID else KvorumError
-        return kind(code, problem["detail"])
+        return error_in(self.json())
 
     def _foreign(self) -> KvorumError:
         said = f"status {self.response.status_code}, {self.body[:200]!r}"
@@ -109,7 +110,10 @@ class _Failover(Exception):
 
 
 class Cluster:
-    """What all calls of one client share."""
+    """What all calls of one client share.
+
+    It has no lock, which a fork or the collector could find taken. A race of threads only repeats a failover.
+    """
 
     def __init__(self, io: IO, urls: list[str], headers: dict[str, str], timeout: float, discover: bool) -> None:
         self.io = io
@@ -121,10 +125,7 @@ class Cluster:
         self._timeout = timeout
         self._discover = discover
         self._is_closed = False
-        self._slots = io.semaphore(REQUESTS_MAX)
-        self._turns: WeakValueDictionary[object, Semaphore] = WeakValueDictionary()
         self._warned: set[str] = set()
-        self._lock = threading.Lock()
 
     def call(self, timeout: Duration | None) -> Call:
         return Call(self._timeout if timeout is None else timeout_of(timeout))
@@ -134,11 +135,12 @@ class Cluster:
         # A hung node accepts connections, so only this limit on an attempt leaves time for another node.
         patience = min(max(call.timeout / 4, 0.25), 2)
         failures: dict[str, _Failover] = {}
+        slots = (await self.io.local()).slots
         while True:
             if self._is_closed:
                 raise KvorumError("closed", "the client is closed")
             # Waiting here, and not in httpx's pool, keeps a long queue from looking like a hung node.
-            if call.left() == 0 or not await self._slots.acquire(call.left()):
+            if call.left() == 0 or not await slots.acquire(call.left()):
                 raise _summary(failures) if failures else call.timed_out("no time was left to send its next request")
             node, begun = self._current, time.monotonic()
             try:
@@ -150,7 +152,7 @@ class Cluster:
                 if call.left() > 0.01 or node not in failures:
                     failures[node] = failure
             finally:
-                self._slots.release()
+                slots.release()
             self.leave(node)
             if all(each in failures and failures[each].is_lasting for each in self._nodes):
                 raise _summary(failures)
@@ -161,11 +163,10 @@ class Cluster:
 
     def leave(self, node: str) -> None:
         """Sends all further requests to the next node, unless another call has moved on already."""
-        with self._lock:
-            self._greeted.discard(node)
-            if self._current == node:
-                following = self._nodes.index(node) + 1 if node in self._nodes else 0
-                self._current = self._nodes[following % len(self._nodes)]
+        nodes = self._nodes
+        self._greeted.discard(node)
+        if self._current == node:
+            self._current = nodes[(nodes.index(node) + 1 if node in nodes else 0) % len(nodes)]
 
     async def _greet(self, call: Call, node: str, seconds: float) -> None:
         """Learns the other nodes' URLs. No write goes to an address before it has responded like a node."""
@@ -190,15 +191,19 @@ class Cluster:
         # If the node knows itself under another URL, a proxy or a tunnel is in between. From here, the URLs that it
         # lists might then lead to another cluster.
         if self._discover and {node, node.replace("//localhost:", "//127.0.0.1:")} & set(urls):
-            with self._lock:
-                self._nodes = list(dict.fromkeys(self._seeds + urls))
+            self._nodes = list(dict.fromkeys(self._seeds + urls))
         self._greeted.add(node)
 
     async def _attempt(self, call: Call, node: str, request: Request, seconds: float) -> Reply:
         if seconds < 0.002:
             raise _Failover(call.timed_out(f"no time was left to ask {node}"))
         try:
-            reply = await self._exchange(node, request, seconds)
+            # A socket's timeout covers neither a name server, nor the wait for a stream's first bytes.
+            may_hang = request.silence is not None or not _NUMERIC_HOST.match(node)
+            exchange = self._exchange(node, request, seconds)
+            reply = await self.io.within(seconds + _GRACE, exchange, self.end, may_hang=may_hang)
+            if reply is None:
+                raise httpx.ReadTimeout("no response")
         except httpx.TransportError as cause:
             was_sent = not isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout)
             call.may_have_written |= request.writes and was_sent
@@ -238,28 +243,36 @@ class Cluster:
             )
         except httpx.InvalidURL as error:
             raise bad_parameter(f"the key or the address {node} does not fit into a URL: {error}") from None
-        reply = Reply(node, await self.io.send(outgoing), b"", timeouts)
-        if request.is_stream and reply.response.status_code in request.expected:
-            return reply
+        response = await self.io.send(outgoing, request.silence is not None)
+        reply = Reply(node, response, b"", self.io.chunks(response))
+        silence = request.silence if response.status_code in request.expected else None
+        # httpx looks this up when it begins to read the body.
+        timeouts["read"] = silence or max(end - time.monotonic(), 0.05)
         chunks: list[bytes] = []
         try:
-            timeouts["read"] = max(end - time.monotonic(), 0.05)
-            async with aclosing(self.io.chunks(reply.response)) as body:
-                async for chunk in body:
-                    # httpx limits each read, but not their sum.
-                    if chunks and time.monotonic() > end:
-                        raise httpx.ReadTimeout("the response arrives too slowly")
-                    chunks.append(chunk)
+            async for chunk in reply.rest:
+                # A proxy that buffers a stream may send its headers, but holds back these bytes.
+                if silence:
+                    reply.body = chunk
+                    return reply
+                # httpx limits each read, but not their sum.
+                if chunks and time.monotonic() > end:
+                    raise httpx.ReadTimeout("the response arrives too slowly")
+                chunks.append(chunk)
         finally:
-            await self.io.discard(reply.response)
+            if not reply.body:
+                await self.end(reply)
         reply.body = b"".join(chunks)
         return reply
+
+    async def end(self, reply: Reply) -> None:
+        await reply.rest.aclose()
+        await self.io.discard(reply.response)
 
     @asynccontextmanager
     async def turn(self, call: Call, name: object) -> AsyncIterator[None]:
         """Lets this client's calls with the same `name` run one at a time, so that they do not compete at the nodes."""
-        with self._lock:
-            turn = self._turns.setdefault(name, self.io.semaphore(1))
+        turn = (await self.io.local()).turns.setdefault(name, self.io.semaphore(1))
         if not await turn.acquire(call.left()):
             raise call.timed_out("it waited for an earlier call of this client on the same key or bucket")
         try:
@@ -269,10 +282,9 @@ class Cluster:
 
     def warn(self, text: str) -> None:
         """Warns once for each text, at the line of the program that has made the call."""
-        with self._lock:
-            if text in self._warned:
-                return
-            self._warned.add(text)
+        if text in self._warned:
+            return
+        self._warned.add(text)
         frame, level = sys._getframe(), 1
         while frame.f_back and frame.f_globals.get("__package__") == __package__:
             frame, level = frame.f_back, level + 1
@@ -284,14 +296,14 @@ class Cluster:
 
 
 def _parameter_of(name: str, value: object) -> str:
-    if name in ("timeout", "limit", "r", "w"):
+    if name in ("timeout", "limit", "r", "w", "lostFor", "wait"):
         value = str(value)
     return quote(text_of(value, name), safe="")
 
 
 def _failure_of(node: str, cause: httpx.TransportError, seconds: float) -> _Failover:
     if isinstance(cause, httpx.TimeoutException):
-        return _Failover(KvorumError("timeout", f"{node} did not respond within {seconds:.2g} s"))
+        return _Failover(error_of("timeout", f"{node} did not respond within {seconds:.2g} s"))
     root: BaseException = cause
     while inner := root.__cause__ or root.__context__:
         root = inner
@@ -313,4 +325,4 @@ def _summary(failures: dict[str, _Failover]) -> KvorumError:
     """One error with what each node did. A node's own code says more than a timeout or a failed connection."""
     errors = [failure.error for failure in failures.values()]
     errors.sort(key=lambda error: {"unreachable": 3, "protocol": 2, "timeout": 1}.get(error.code, 0))
-    return KvorumError(errors[0].code, "; ".join(dict.fromkeys(error.message for error in errors)))
+    return error_of(errors[0].code, "; ".join(dict.fromkeys(error.message for error in errors)))

@@ -1,14 +1,20 @@
 """Strongly consistent buckets, in which a write can have a condition and there are no siblings."""
 
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
-from ._arguments import OMITTED, Duration, Omitted, header_of, ttl_header
+from ._arguments import OMITTED, Duration, Moment, Omitted, expiry_header, header_of
+from ._changes import patch_of
 from ._cluster import Call, Cluster, Reply
-from ._codecs import Codec, checked_codec, decode, encode, kept_expiry
+from ._codecs import Codec, kept_expiry, operation_value, text_in
 from ._declaration import Declaration
-from ._errors import KvorumError, ValidationError, bad_parameter
-from ._keyspace import Change, Json, Keyspace
-from ._results import Versioned
+from ._errors import ConditionFailedError, ValidationError, bad_parameter
+from ._keyspace import Change, Json, Keyspace, not_found, suppress_missing
+from ._models import Model
+from ._results import Versioned, extras_in
+
+_Edit = Callable[[Json | None], Awaitable[tuple[dict[str, str], bytes]]]
 
 
 class ConsistentBucket(Keyspace[Versioned]):
@@ -16,7 +22,7 @@ class ConsistentBucket(Keyspace[Versioned]):
 
     def __init__(self, cluster: Cluster, name: str, declaration: Declaration, codec: Codec) -> None:
         super().__init__(cluster, name, declaration)
-        self._codec = checked_codec(codec)
+        self._codec = codec
 
     async def put(
         self,
@@ -24,15 +30,16 @@ class ConsistentBucket(Keyspace[Versioned]):
         value: Any,
         *,
         if_absent: bool = False,
-        if_version: str | Omitted = OMITTED,
+        if_version: str | Omitted | None = OMITTED,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Versioned:
-        """Writes the value. If a condition does not hold, it raises an error with the code "condition-failed"."""
+        """Writes the value. If a condition does not hold, it raises a ConditionFailedError."""
         with self._cluster.call(timeout) as call:
-            headers, body = encode(self._codec, value)
-            headers |= _condition(if_absent, if_version) | ttl_header(ttl)
+            headers, body = self._encode(value)
+            headers |= _condition(if_absent, if_version) | expiry_header(ttl, expires)
             reply = await self._write_if(call, "PUT", key, headers, body, idempotency_key)
             return self._written(reply, key, value)
 
@@ -43,56 +50,137 @@ class ConsistentBucket(Keyspace[Versioned]):
         *,
         if_exists: bool = False,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         timeout: Duration | None = None,
     ) -> Versioned:
         """Replaces the value, or None, with the result of `change`, atomically. It may call `change` several times."""
         with self._cluster.call(timeout) as call:
-            await self._declaration.ensure(call, writes=True)
-            async with self._cluster.turn(call, self._path_and_sort(key)):
-                while True:
-                    item = await self._read(call, key)
-                    old = await self._found(item) if item["siblings"] else None
-                    if if_exists and old is None:
-                        raise KvorumError("not-found", f"{key!r} has no value, and if_exists forbids creating it")
-                    value = await self._changed(call, change, old and old.value)
-                    headers, body = encode(self._codec, value)
-                    headers |= _condition(old is None, old.version if old else OMITTED)
-                    headers |= ttl_header(ttl) or kept_expiry(item["siblings"])
-                    try:
-                        return self._written(await self._write_if(call, "PUT", key, headers, body, None), key, value)
-                    except KvorumError as error:
-                        if error.code != "condition-failed":
-                            raise
-                    await self._lost_race(call)
+
+            async def edit(stored: Json | None) -> tuple[dict[str, str], bytes]:
+                if if_exists and stored is None:
+                    raise not_found(key)
+                old = stored and self._codec.decode(key, stored)
+                return self._codec.encode(await self._changed(call, change, old), stored)
+
+            return await self._update(call, key, edit, expiry_header(ttl, expires))
+
+    async def _update(self, call: Call, key: str, edit: _Edit, expiry: dict[str, str]) -> Versioned:
+        await self._declaration.ensure(call, writes=True)
+        async with self._cluster.turn(call, self._path_and_sort(key)):
+            lost_ms = 0
+            while True:
+                item = await self._read(call, key, lost_ms)
+                siblings = item["siblings"]
+                headers, body = await edit(siblings[0] if siblings else None)
+                written = operation_value(headers, body)
+                headers |= _condition(not siblings, self._version_in(item) if siblings else OMITTED)
+                headers |= expiry or kept_expiry(siblings)
+                with suppress(ConditionFailedError):
+                    reply = await self._write_if(call, "PUT", key, headers, body, None)
+                    return self._written(reply, key, self._codec.decode(key, written))
+                lost_ms = self._lost_race(call)
+
+    async def patch(
+        self,
+        key: str,
+        fields: Mapping[str, Any] | None = None,
+        *,
+        set: Mapping[str, Any] | None = None,
+        increment: Mapping[str, float] | None = None,
+        add: Mapping[str, list[Any]] | None = None,
+        remove: Mapping[str, list[Any]] | None = None,
+        if_exists: bool = False,
+        if_version: str | Omitted | None = OMITTED,
+        ttl: Duration | None = None,
+        expires: Moment | None = None,
+        idempotency_key: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Versioned:
+        """Changes a part of a JSON value atomically, as `patch` of documents does. It needs no merge rules."""
+        model = self._codec.model
+        headers, body = patch_of(fields, model.defaults(), set=set, increment=increment, add=add, remove=remove)
+        headers |= (
+            ({"If-Match": "*"} if if_exists else {}) | _condition(False, if_version) | expiry_header(ttl, expires)
+        )
+        with self._cluster.call(timeout) as call:
+            if isinstance(model, Model):
+                headers |= await self._store_defaults(call, key, model, if_version)
+            try:
+                reply = await self._write_if(call, "PATCH", key, headers, body, idempotency_key)
+            except ConditionFailedError:
+                if if_version is OMITTED:
+                    raise not_found(key) from None
+                raise
+            return self._written(
+                reply, key, self._codec.decode(key, {"value": reply.body.decode(), "encoding": "utf8"})
+            )
+
+    async def _store_defaults(
+        self, call: Call, key: str, model: Model, version: str | Omitted | None
+    ) -> dict[str, str]:
+        """A node patches what is stored, so an increment of a field with a default would start from 0.
+
+        Returns the condition that takes the place of `version`, which this write ends.
+        """
+        await self._declaration.ensure(call, writes=True)
+        while (item := await self._read(call, key))["siblings"] and version in (OMITTED, self._version_in(item)):
+            stored = text_in(item["siblings"][0])
+            if (shown := model.shown(stored)) == stored:
+                break
+            headers = {"Content-Type": "application/json", "If-Match": self._version_in(item)}
+            with suppress(ConditionFailedError):
+                reply = await self._write_if(
+                    call, "PUT", key, headers | kept_expiry(item["siblings"]), shown.encode(), None
+                )
+                call.may_have_written = False
+                return {} if version is OMITTED else {"If-Match": reply.response.headers["ETag"]}
+        return {}
+
+    async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:
+        """Gives the value a new time to live, or none with 0. Returns whether there was one."""
+        with self._cluster.call(timeout) as call, suppress_missing():
+            await self._write(call, "PATCH", key, expiry_header(ttl), query={"touch": "true"})
+            return True
+        return False
 
     async def delete(
         self,
         key: str,
         *,
-        if_version: str | Omitted = OMITTED,
+        if_version: str | Omitted | None = OMITTED,
+        purge: bool = False,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> None:
-        """Deletes the value. If it has another version than `if_version`, the error's code is "condition-failed"."""
+        """Deletes the value. If it has another version than `if_version`, it raises a ConditionFailedError.
+
+        A consistent bucket keeps no history, so `purge` has nothing more to erase.
+        """
         with self._cluster.call(timeout) as call:
             await self._write_if(call, "DELETE", key, _condition(False, if_version), None, idempotency_key)
 
     async def _write_if(
         self, call: Call, method: str, key: str, headers: dict[str, str], body: bytes | None, once: str | None
     ) -> Reply:
-        reply = await self._write(call, method, key, headers, body, idempotency_key=once, expected=(204, 412))
+        reply = await self._write(call, method, key, headers, body, idempotency_key=once, expected=(200, 204, 412))
         if reply.response.status_code == 412:
             # A retry gets the result of the first attempt, so no attempt has written.
             call.may_have_written = False
-            raise KvorumError("condition-failed", reply.error().message)
+            raise ConditionFailedError("condition-failed", reply.error().message)
         return reply
 
     def _written(self, reply: Reply, key: str, value: Any) -> Versioned:
         return Versioned(*self._names(key), value, self._version_of(reply.response.headers.get("ETag")))
 
+    def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
+        return self._codec.encode(value)
+
     async def _found(self, item: Json) -> Versioned:
-        version = self._version_of(item.get("version") or item.get("etag"))
-        return Versioned(item["key"], item.get("sort"), decode(self._codec, item["key"], item["siblings"][0]), version)
+        value = self._codec.decode(item["key"], item["siblings"][0])
+        return Versioned(item["key"], item.get("sort"), value, self._version_in(item), **extras_in(item))
+
+    def _version_in(self, item: Json) -> str:
+        return self._version_of(item.get("version") or item.get("etag"))
 
     def _version_of(self, etag: str | None) -> str:
         if etag is None:
@@ -102,10 +190,10 @@ class ConsistentBucket(Keyspace[Versioned]):
         return etag.removeprefix("W/").strip('"')
 
 
-def _condition(if_absent: bool, if_version: str | Omitted) -> dict[str, str]:
-    """None is not a valid version: taking it for "no condition" would silently overwrite a value."""
-    if if_version is OMITTED:
-        return {"If-None-Match": "*"} if if_absent else {}
+def _condition(if_absent: bool, if_version: str | Omitted | None) -> dict[str, str]:
+    """The version None says that the read found nothing, so the key must still have no value."""
+    if if_version is OMITTED or if_version is None:
+        return {"If-None-Match": "*"} if if_absent or if_version is None else {}
     if if_absent:
         raise bad_parameter("a write takes if_absent or if_version, but not both")
     return {"If-Match": header_of(if_version, "if_version")}

@@ -47,11 +47,29 @@ class Declaration:
                     error.message = f"cannot add {dumps(missing)} to the bucket {self._bucket}: {error.message}"
                     raise
                 self._cluster.warn(self._forbidden(missing).message)
-        for pointer, rule in self._declared.get("merge", {}).items():
-            if (actual := settings.get("merge", {}).get(pointer, rule)) != rule:
-                declared = f"the bucket {self._bucket} is declared with the rule {rule} for {pointer}"
-                self._cluster.warn(f"{declared}, but its rule {actual} applies")
+        # Reads are merged by the bucket's rule too, and a program that only reads gets no error.
+        for text in self._disputes(settings).values():
+            self._cluster.warn(text)
         return settings
+
+    async def disputes(self, call: Call) -> dict[str, str]:
+        """The paths for which the bucket applies another rule than the declared one, each with a text that says so."""
+        if self._settings is None or not self._disputes(self._settings):
+            return {}
+        # An operator may have given the bucket the declared rule since.
+        request = Request("GET", f"/v1/buckets/{self._bucket}", is_timed=False)
+        self._settings = settings = (await self._cluster.request(call, request)).json()
+        return self._disputes(settings)
+
+    def _disputes(self, settings: dict[str, Any]) -> dict[str, str]:
+        disputes = {}
+        for pointer, rule in self._declared.get("merge", {}).items():
+            declared = f"the bucket {self._bucket} is declared with the rule {rule} for {pointer}"
+            if (actual := settings.get("merge", {}).get(pointer, rule)) != rule:
+                disputes[pointer] = f"{declared}, but its rule {actual} applies"
+            elif settings.get("conflicts") == "lww" and rule not in ("newest", {"whole": "newest"}):
+                disputes[pointer] = f"{declared}, but it keeps only the newest write"
+        return disputes
 
     def _missing(self, settings: dict[str, Any]) -> dict[str, Any]:
         missing = {}

@@ -1,19 +1,26 @@
 """JSON documents, whose concurrent changes the nodes merge."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ._arguments import OMITTED, Duration, Omitted, context_header, ttl_header
+from ._arguments import OMITTED, Duration, Moment, Omitted, context_header, expiry_header
+from ._changes import patch_of, patched
 from ._cluster import Call, Cluster, Request
 from ._declaration import Declaration
 from ._errors import KvorumError, ValidationError, bad_parameter
 from ._json import dumps, loads
-from ._keyspace import ENVELOPE, Change, Json, Keyspace, Quorum
-from ._results import Document, Snapshot, conflicts_in
+from ._keyspace import ENVELOPE, Change, Json, Keyspace, Quorum, not_found, suppress_missing
+from ._models import Model, Plain, has_unknown_fields
+from ._results import Document, Snapshot, conflicts_in, extras_in
 
 _AS_DOCUMENT = {"siblings": "document"}
 _JSON_TYPE = "application/json"
+# A context begins with a name that each read has for itself.
+_READ_NAME_LENGTH = 24
+
+_Edit = Callable[[str | None], Awaitable[tuple[str | None, str]]]
+"""Takes the stored JSON, and returns what `Plain.edit` does."""
 
 
 class Documents(Keyspace[Document]):
@@ -22,10 +29,18 @@ class Documents(Keyspace[Document]):
     _siblings = "document"
 
     def __init__(
-        self, cluster: Cluster, name: str, declaration: Declaration, initial: Any, r: Quorum | None, w: Quorum | None
+        self,
+        cluster: Cluster,
+        name: str,
+        declaration: Declaration,
+        model: Plain,
+        initial: Any,
+        r: Quorum | None,
+        w: Quorum | None,
     ) -> None:
         super().__init__(cluster, name, declaration, r, w)
-        self._initial = None if initial is None else dumps(initial, "initial")
+        self._model = model
+        self._initial = None if initial is None else model.write(initial, "initial")
 
     async def get(self, key: str, *, timeout: Duration | None = None) -> Document | None:
         """Returns None if the key has no value. A conflict never makes it fail."""
@@ -40,7 +55,11 @@ class Documents(Keyspace[Document]):
             if status == 200 and headers.get("Kvorum-Questions") == "0" and headers["Content-Type"] == _JSON_TYPE:
                 with suppress(ValueError):
                     text = reply.body.decode()
-                    return Document(*self._names(key), loads(text), headers.get("Kvorum-Context", ""), text, [])
+                    context, expires = headers.get("Kvorum-Context", ""), headers.get("Kvorum-Expires")
+                    value = self._model.read(text)
+                    return Document(
+                        *self._names(key), value, context, text, [], expires=int(expires) if expires else None
+                    )
             # The envelope is twice as large, so it is read only to explain a conflict or an unusual value.
             item = await self._read(call, key)
             return await self._found(item) if item["siblings"] else None
@@ -53,16 +72,17 @@ class Documents(Keyspace[Document]):
         base: Snapshot | Omitted | None = OMITTED,
         context: str | Omitted | None = OMITTED,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Snapshot:
         """Replaces the document. With `base`, it saves an edit of that version, and the changes of others stay.
 
         `base` is what `get` returned, even if that is None. If you have kept only its `context`, pass that instead.
-        The result is the base for the next save of `value`.
+        The result is the base for the next save of `value`. Each read is good for one save, which applies once however
+        often it is sent. A different save from the same read fails with the code "context-used".
         """
         with self._cluster.call(timeout) as call:
-            text = dumps(value)
             old = self._initial if base is None or context is None else None
             if base is not OMITTED:
                 if context is not OMITTED:
@@ -70,12 +90,28 @@ class Documents(Keyspace[Document]):
                 if base is not None and not isinstance(base, Snapshot):
                     raise bad_parameter(f"base is what get or put returned, not a {type(base).__name__}")
                 context, old = (None, old) if base is None else (base.context, base.json)
-            headers, body = _save(text, old)
-            headers |= ttl_header(ttl) | ({} if context is OMITTED else context_header(context))
+            elif isinstance(context, str) and isinstance(self._model, Model):
+                old = await self._base_of(call, key, context)
+            shown, text = self._model.edit(old, value)
+            headers, body = _save(text, old, shown)
+            headers |= expiry_header(ttl, expires) | ({} if context is OMITTED else context_header(context))
             reply = await self._write(
-                call, "PUT", key, headers, body, query=_AS_DOCUMENT, idempotency_key=idempotency_key
+                call, "PUT", key, headers, body, query=_AS_DOCUMENT, idempotency_key=idempotency_key, is_save=True
             )
-            return Snapshot(*self._names(key), loads(text), reply.response.headers["Kvorum-Context"], text)
+            return Snapshot(*self._names(key), self._model.read(text), reply.response.headers["Kvorum-Context"], text)
+
+    async def _base_of(self, call: Call, key: str, context: str) -> str | None:
+        """A model needs the value that was read, and a context names it only while nobody else has written."""
+        item = await self._read(call, key)
+        if not item["siblings"]:
+            return None
+        now = await self._found(item)
+        if now.context[_READ_NAME_LENGTH:] == context[_READ_NAME_LENGTH:]:
+            return now.json
+        if has_unknown_fields(loads(self._model.shown(now.json)), loads(self._model.write(now.value))):
+            why = f"{key!r} has changed since that read, and this save would remove fields that the model lacks"
+            raise bad_parameter(f"{why}: pass what get returned as base")
+        return None
 
     async def update(
         self,
@@ -85,6 +121,7 @@ class Documents(Keyspace[Document]):
         initial: Any = None,
         if_exists: bool = False,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         timeout: Duration | None = None,
     ) -> Document:
         """Calls `change` with the value, or with `initial` if there is none, and writes what it returns.
@@ -92,27 +129,33 @@ class Documents(Keyspace[Document]):
         If another write comes first, `change` is called again, so it must not have side effects.
         """
         with self._cluster.call(timeout) as call:
-            start = self._initial if initial is None else dumps(initial, "initial")
-            return await self._update(call, key, change, start, if_exists, ttl)
+            start = self._initial if initial is None else self._model.write(initial, "initial")
+
+            async def edit(old: str | None) -> tuple[str | None, str]:
+                return self._model.edit(old, await self._changed(call, change, old and self._model.read(old)))
+
+            return await self._update(call, key, edit, start, if_exists, expiry_header(ttl, expires))
 
     async def _update(
-        self, call: Call, key: str, change: Change, initial: str | None, if_exists: bool, ttl: Duration | None
+        self, call: Call, key: str, edit: _Edit, initial: str | None, if_exists: bool, expiry: dict[str, str]
     ) -> Document:
         await self._declaration.ensure(call, writes=True)
         async with self._cluster.turn(call, self._path_and_sort(key)):
+            lost_ms = 0
             while True:
-                item = await self._read(call, key)
+                item = await self._read(call, key, lost_ms)
                 if if_exists and not item["siblings"]:
-                    raise _not_found(key)
-                old = (await self._found(item)).json if item["siblings"] else initial
-                headers, body = _save(dumps(await self._changed(call, change, old and loads(old))), old)
-                headers |= ENVELOPE | context_header(item["context"]) | ttl_header(ttl)
+                    raise not_found(key)
+                old = _json_in(item) if item["siblings"] else initial
+                shown, text = await edit(old)
+                headers, body = _save(text, old, shown)
+                headers |= ENVELOPE | context_header(item["context"]) | expiry
                 # With `rebase`, the node responds with 412 if it has a version that the read has not seen.
-                query = _AS_DOCUMENT | {"rebase": "true"}
+                query = {**_AS_DOCUMENT, "rebase": "true", "lostFor": lost_ms}
                 reply = await self._write(call, "PUT", key, headers, body, query=query, expected=(200, 412))
                 if reply.response.status_code == 200:
                     return await self._found(reply.json())
-                await self._lost_race(call)
+                lost_ms = self._lost_race(call)
 
     async def patch(
         self,
@@ -125,6 +168,7 @@ class Documents(Keyspace[Document]):
         remove: Mapping[str, list[Any]] | None = None,
         if_exists: bool = False,
         ttl: Duration | None = None,
+        expires: Moment | None = None,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Document:
@@ -133,19 +177,14 @@ class Documents(Keyspace[Document]):
         Pass either `fields`, a JSON Merge Patch in which None removes a field, or operations by JSON Pointer.
         `increment` needs the merge rule "sum" at its path, and `add` and `remove` need the rule "set".
         """
-        given = {"set": set, "increment": increment, "add": add, "remove": remove}
-        operations: Json = {verb: paths for verb, paths in given.items() if paths is not None}
-        if (fields is not None) == bool(operations) or not isinstance(fields, dict | None):
-            raise bad_parameter("patch takes either a dict of fields, or the operations set, increment, add and remove")
-        if self._initial is not None:
-            operations["initial"] = loads(self._initial)
-        kind = "vnd.kvorum.patch" if fields is None else "merge-patch"
-        body = dumps(operations if fields is None else fields, "the patch").encode()
-        headers = {"Content-Type": f"application/{kind}+json", **ENVELOPE, **ttl_header(ttl)}
+        initial = self._initial or self._model.defaults()
+        headers, body = patch_of(fields, initial, set=set, increment=increment, add=add, remove=remove)
+        headers |= ENVELOPE | expiry_header(ttl, expires)
         # A merge patch has no place for the initial value, so an update creates the document in that case.
-        if if_exists or (fields is not None and self._initial not in (None, "{}")):
+        if if_exists or (fields is not None and initial not in (None, "{}")):
             headers["If-Match"] = "*"
         with self._cluster.call(timeout) as call:
+            await self._store_defaults(call, key)
             reply = await self._write(
                 call,
                 "PATCH",
@@ -159,8 +198,36 @@ class Documents(Keyspace[Document]):
             if reply.response.status_code == 200:
                 return await self._found(reply.json())
             if if_exists:
-                raise _not_found(key)
-            return await self._update(call, key, lambda old: _patched(old, loads(body)), self._initial, False, ttl)
+                raise not_found(key)
+
+            async def edit(old: str | None) -> tuple[str | None, str]:
+                return old, dumps(patched(old and loads(old), loads(body)))
+
+            return await self._update(call, key, edit, initial, False, expiry_header(ttl, expires))
+
+    async def _store_defaults(self, call: Call, key: str) -> None:
+        """A node patches what is stored, so an increment of a field with a default would start from 0."""
+        if not isinstance(self._model, Model):
+            return
+        await self._declaration.ensure(call, writes=True)
+        item = await self._read(call, key)
+        if not item["siblings"] or self._model.shown(stored := _json_in(item)) == stored:
+            return
+
+        async def edit(old: str | None) -> tuple[str | None, str]:
+            shown = self._model.shown(old or stored)
+            return shown, shown
+
+        with suppress_missing():
+            await self._update(call, key, edit, None, True, {})
+        call.may_have_written = False
+
+    async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:
+        """Gives the document a new time to live, or none with 0. Returns whether there was one."""
+        with self._cluster.call(timeout) as call:
+            query = _AS_DOCUMENT | {"touch": "true"}
+            reply = await self._write(call, "PATCH", key, ENVELOPE | expiry_header(ttl), query=query)
+            return bool(reply.json()["siblings"])
 
     async def decide(
         self,
@@ -168,7 +235,7 @@ class Documents(Keyspace[Document]):
         values: Mapping[str, Any] | None = None,
         *,
         remove: Iterable[str] = (),
-        context: str | None = None,
+        context: str | Omitted | None = OMITTED,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> Document | None:
@@ -181,7 +248,9 @@ class Documents(Keyspace[Document]):
         choices = [[path, value] for path, value in (values or {}).items()] + [[path] for path in remove]
         body = dumps(choices, "the decision").encode()
         headers = {"Content-Type": "application/vnd.kvorum.decision+json", **ENVELOPE}
-        if context is not None:
+        if context is None:
+            raise bad_parameter("the read found no document, so it has shown no conflict to resolve")
+        if context is not OMITTED:
             headers |= context_header(context)
         with self._cluster.call(timeout) as call:
             reply = await self._write(
@@ -195,45 +264,42 @@ class Documents(Keyspace[Document]):
         key: str,
         *,
         context: str | None = "current",
+        purge: bool = False,
         idempotency_key: str | None = None,
         timeout: Duration | None = None,
     ) -> None:
-        """Deletes the current versions, or only those that the `context` of a read covers."""
+        """Deletes the current versions, or only those that the `context` of a read covers. None covers nothing.
+
+        With `purge`, it also erases the history of the key, on every node.
+        """
         with self._cluster.call(timeout) as call:
-            await self._write(call, "DELETE", key, context_header(context), idempotency_key=idempotency_key)
+            await self._delete(call, key, context, purge, idempotency_key)
+
+    def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
+        return _save(self._model.write(value), None, None)
 
     async def _found(self, item: Json) -> Document:
         if not item["siblings"]:
             # Only the response to a write gets here: that of a retry shows the key as it is now.
             raise KvorumError("not-found", f"the write was applied, but {item['key']!r} has been deleted since")
-        media_types = (sibling["contentType"].partition(";")[0].strip().lower() for sibling in item["siblings"])
-        if "unmerged" in item or not any(each.endswith(("/json", "+json")) for each in media_types):
-            why = item.get("unmerged", "it is not JSON")
-            raise ValidationError("bad-value", f"{item['key']!r} cannot be read as a document: {why}; use kv.bucket")
-        value, (first, *others) = item["merged"], item["siblings"]
-        text = dumps(value, f"the merged value of {item['key']!r}") if others else first["value"].lstrip("\ufeff")
-        return Document(item["key"], item.get("sort"), value, item.get("context") or "", text, conflicts_in(item))
+        text = _json_in(item)
+        value = self._model.read(text) if isinstance(self._model, Model) else item["merged"]
+        context = item.get("context") or ""
+        return Document(item["key"], item.get("sort"), value, context, text, conflicts_in(item), **extras_in(item))
 
 
-def _save(value: str, base: str | None) -> tuple[dict[str, str], bytes]:
+def _json_in(item: Json) -> str:
+    media_types = (sibling["contentType"].partition(";")[0].strip().lower() for sibling in item["siblings"])
+    if "unmerged" in item or not any(each.endswith(("/json", "+json")) for each in media_types):
+        why = item.get("unmerged", "it is not JSON")
+        raise ValidationError("bad-value", f"{item['key']!r} cannot be read as a document: {why}; use kv.bucket")
+    first, *others = item["siblings"]
+    return dumps(item["merged"], f"the merged value of {item['key']!r}") if others else first["value"].lstrip("\ufeff")
+
+
+def _save(value: str, base: str | None, shown: str | None) -> tuple[dict[str, str], bytes]:
     """With the value that was read, a node can tell what the writer has changed, even if it has lost that version."""
     if base is None:
         return {"Content-Type": _JSON_TYPE}, value.encode()
-    return {"Content-Type": "application/vnd.kvorum.save+json"}, f'{{"base":{base},"value":{value}}}'.encode()
-
-
-def _patched(target: Any, patch: Any) -> Any:
-    """Applies a JSON Merge Patch (RFC 7396)."""
-    if not isinstance(patch, dict):
-        return patch
-    result = dict(target) if isinstance(target, dict) else {}
-    for name, part in patch.items():
-        if part is None:
-            result.pop(name, None)
-        else:
-            result[name] = _patched(result.get(name), part)
-    return result
-
-
-def _not_found(key: str) -> KvorumError:
-    return KvorumError("not-found", f"{key!r} has no value, and if_exists forbids creating it")
+    derived = "" if shown == base else f',"shown":{shown}'
+    return {"Content-Type": "application/vnd.kvorum.save+json"}, f'{{"base":{base}{derived},"value":{value}}}'.encode()

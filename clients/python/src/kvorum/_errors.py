@@ -3,12 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 if TYPE_CHECKING:
     from ._results import Conflict
 
 Effect = Literal["none", "unknown"]
+
+
+class Issue(NamedTuple):
+    """What is wrong with one part of a value."""
+
+    path: str
+    """A JSON Pointer."""
+    message: str
 
 
 class KvorumError(Exception):
@@ -20,6 +28,10 @@ class KvorumError(Exception):
 
     unreadable: Sequence[tuple[str, str | None, KvorumError]] = ()
     """At the end of a list: the key, the sort key and the error of the first 100 items that were left out."""
+    failed: Sequence[tuple[str, str | None, KvorumError]] = ()
+    """From `put_many`: the same for each value that was not stored."""
+    issues: Sequence[Issue] = ()
+    """Why the bucket or the model has refused a value."""
 
     def __init__(self, code: str, message: str, effect: Effect = "none") -> None:
         super().__init__(code, message)
@@ -33,6 +45,14 @@ class KvorumError(Exception):
 
 class ValidationError(KvorumError, ValueError):
     """An argument or a value is invalid, so repeating the call cannot help."""
+
+
+class TimeoutError(KvorumError):
+    """A call's time was up. See `effect` for whether it may have written."""
+
+
+class ConditionFailedError(KvorumError):
+    """The condition of a write did not hold, so nothing was written."""
 
 
 class ConflictError(KvorumError):
@@ -52,3 +72,22 @@ class KvorumWarning(UserWarning):
 
 def bad_parameter(message: str) -> ValidationError:
     return ValidationError("bad-parameter", message)
+
+
+_INVALID = "bad-parameter bad-context bad-value context-used kind-fixed too-large idempotency-mismatch unpatchable"
+_CLASSES: dict[str, type[KvorumError]] = {
+    "timeout": TimeoutError,
+    "condition-failed": ConditionFailedError,
+    **dict.fromkeys(_INVALID.split(), ValidationError),
+}
+
+
+def error_of(code: str, message: str, effect: Effect = "none") -> KvorumError:
+    return _CLASSES.get(code, KvorumError)(code, message, effect)
+
+
+def error_in(problem: dict[str, Any], effect: Effect = "none") -> KvorumError:
+    """The error that a node reports in a problem document (RFC 9457)."""
+    error = error_of(problem["type"].removeprefix("urn:kvorum:"), problem["detail"], effect)
+    error.issues = [Issue(each["path"], each["message"]) for each in problem.get("issues", [])]
+    return error

@@ -6,6 +6,7 @@
 import json
 import math
 import re
+from collections.abc import Callable, Iterable
 from decimal import Decimal
 from json.encoder import encode_basestring
 from typing import Any
@@ -13,6 +14,7 @@ from typing import Any
 from ._errors import ValidationError
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
+_EXPONENT_DIGITS_MAX = 4
 _ADVICE = {
     "tuple": "use a list",
     "set": "use a sorted list",
@@ -29,21 +31,68 @@ class _LongFloat(float):
     digits: str
 
 
+class _Huge:
+    """Stands for a number that Python cannot read."""
+
+
 def loads(text: str | bytes) -> Any:
-    return _DECODER.decode(text if isinstance(text, str) else text.decode())
+    """Raises a ValueError for all that is no JSON, or is beyond what Python can read."""
+    try:
+        return _DECODER.decode(text if isinstance(text, str) else text.decode())
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
+
+
+def loads_response(text: str | bytes) -> Any:
+    """Marks each item with a number that Python cannot read as `unmerged`, so that it does not hide the others."""
+    try:
+        return loads(text)
+    except ValueError:
+        return json.loads(text, parse_float=_or_huge(_parse_float), parse_int=_or_huge(int), object_hook=_marked)
+
+
+def _or_huge(parse: Callable[[str], Any]) -> Callable[[str], Any]:
+    def tolerant(digits: str) -> Any:
+        try:
+            return parse(digits)
+        except ValueError:
+            return _Huge()
+
+    return tolerant
+
+
+def _marked(item: dict[str, Any]) -> dict[str, Any]:
+    if "siblings" in item:
+        try:
+            dumps([item.get("merged"), item.get("paths")])
+        except ValidationError:
+            item["unmerged"] = "it has a number that is too large for Python"
+    return item
 
 
 def _parse_float(digits: str) -> float:
     number = float(digits)
     # A float holds any 15 digits, so most numbers need no comparison.
-    if (len(digits) <= 15 and 1e-300 < abs(number) < 1e300) or Decimal(repr(number)) == Decimal(digits):
+    if len(digits) <= 15 and 1e-300 < abs(number) < 1e300:
+        return number
+    if len(digits.lower().partition("e")[2].lstrip("+-0")) > _EXPONENT_DIGITS_MAX:
+        raise ValueError("it has a number that is too large for Python")
+    if Decimal(repr(number)) == Decimal(digits):
         return number
     long = _LongFloat(digits)
     long.digits = digits
     return long
 
 
-_DECODER = json.JSONDecoder(parse_float=_parse_float)
+def _refuse_constant(name: str) -> None:
+    raise ValueError(f"{name} is not JSON")
+
+
+_DECODER = json.JSONDecoder(parse_float=_parse_float, parse_constant=_refuse_constant)
+
+
+def pointer_of(steps: Iterable[object]) -> str:
+    return "".join("/" + str(step).replace("~", "~0").replace("/", "~1") for step in steps)
 
 
 def dumps(value: Any, what: str = "the value") -> str:
@@ -63,9 +112,8 @@ class _Refused(Exception):
 
 def _encode(value: Any) -> str:
     if isinstance(value, str):
-        if has_surrogate(value):
-            raise _Refused("has a lone surrogate, which UTF-8 cannot encode")
-        return encode_basestring(value)
+        # UTF-8 cannot encode half a surrogate pair, which JavaScript may have stored, but an escape can.
+        return json.dumps(value) if has_surrogate(value) else encode_basestring(value)
     if value is None:
         return "null"
     if isinstance(value, bool):
@@ -100,7 +148,7 @@ def _encode_at(step: str | int, part: Any) -> str:
     try:
         return _encode(part)
     except _Refused as refused:
-        refused.path = "/" + str(step).replace("~", "~0").replace("/", "~1") + refused.path
+        refused.path = pointer_of([step]) + refused.path
         raise
 
 

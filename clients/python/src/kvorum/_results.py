@@ -1,11 +1,10 @@
 """What reads, writes and watches return."""
 
 from dataclasses import dataclass, field
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
+from ._codecs import expiry_of
 from ._errors import KvorumError
-
-Found = TypeVar("Found")
 
 
 @dataclass(frozen=True)
@@ -33,6 +32,10 @@ class Conflict:
     """The value that the writers started from, or None if there was none or it is not known."""
 
 
+def extras_in(item: dict[str, Any]) -> dict[str, Any]:
+    return {"expires": expiry_of(item["siblings"]), "cursor": item.get("cursor")}
+
+
 def conflicts_in(item: dict[str, Any]) -> list[Conflict]:
     return [
         Conflict(
@@ -53,6 +56,10 @@ class Item:
     sort: str | None
     """The sort key, in an ordered bucket."""
     value: Any
+    expires: int | None = field(default=None, kw_only=True, compare=False, repr=False)
+    """From a read: when the value expires, in milliseconds since the Unix epoch. None if it never does."""
+    cursor: str | None = field(default=None, kw_only=True, compare=False, repr=False)
+    """From a list: pass it to the same call to continue after this item, also in another process."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +67,7 @@ class Snapshot(Item):
     """A version of a document. Pass it to `put` as `base`, to save an edit of it."""
 
     context: str
-    """The causal context: an opaque string that identifies this version."""
+    """The causal context: an opaque string that identifies this read. It is good for one save."""
     json: str = field(repr=False, compare=False)
     """The value as it was read or written, even if the program has modified `value` since."""
 
@@ -91,12 +98,12 @@ class Versioned(Item):
 
 
 @dataclass(frozen=True)
-class Event(Generic[Found]):
-    """An event of a watch. After a `reset`, changes may have been missed, so read the data again."""
+class Event[Found]:
+    """An event of a watch or a subscription. After a `reset`, changes may have been missed, so read the data again."""
 
     type: Literal["ready", "change", "reset", "unreadable"]
     cursor: str
-    """Pass it to `watch` to resume after this event, also in another process."""
+    """Pass it to `watch` to resume after this event, also in another process. Empty in a subscription."""
     key: str = ""
     sort: str | None = None
     deleted: bool = False

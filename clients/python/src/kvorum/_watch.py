@@ -15,11 +15,11 @@ _REFUSALS = {"unauthorized", "forbidden", "closed"}
 
 async def follow(
     cluster: Cluster, call: Call, path: str, query: Mapping[str, object], cursor: str | None
-) -> AsyncGenerator[tuple[str, str, str], None]:
+) -> AsyncGenerator[tuple[str, str, str]]:
     """Yields each event's type, cursor and data. `call` limits the first connection, but not the later ones."""
     is_ready = False
     while True:
-        request = Request("GET", path, {**query, "cursor": cursor}, is_timed=False, is_stream=True)
+        request = Request("GET", path, {**query, "cursor": cursor}, is_timed=False, silence=_SILENCE_MAX)
         try:
             reply = await cluster.request(Call(10) if is_ready else call, request)
         except KvorumError as error:
@@ -28,7 +28,7 @@ async def follow(
             await cluster.io.sleep(1)
             continue
         try:
-            async with aclosing(_messages(cluster, reply)) as messages:
+            async with aclosing(_messages(reply)) as messages:
                 async for message in messages:
                     cursor = message.get("id", cursor)
                     kind = message.get("event")
@@ -39,21 +39,21 @@ async def follow(
         except httpx.TransportError:
             pass
         finally:
-            await cluster.io.discard(reply.response)
+            await cluster.end(reply)
         cluster.leave(reply.node)
         await cluster.io.sleep(0.1)
 
 
-async def _messages(cluster: Cluster, reply: Reply) -> AsyncGenerator[dict[str, str], None]:
+async def _messages(reply: Reply) -> AsyncGenerator[dict[str, str]]:
     """Splits bytes, because httpx's `iter_lines` also ends a line at characters that a JSON string may contain."""
-    reply.timeouts["read"] = _SILENCE_MAX
     buffer = bytearray()
-    async with aclosing(cluster.io.chunks(reply.response)) as chunks:
-        async for chunk in chunks:
-            searched = max(len(buffer) - 1, 0)
-            buffer += chunk
-            while (end := buffer.find(b"\n\n", searched)) >= 0:
-                fields = (line.partition(":") for line in buffer[:end].decode().split("\n"))
-                del buffer[: end + 2]
-                searched = 0
-                yield {name: value.removeprefix(" ") for name, _, value in fields}
+    chunk: bytes | None = reply.body
+    while chunk is not None:
+        searched = max(len(buffer) - 1, 0)
+        buffer += chunk
+        while (end := buffer.find(b"\n\n", searched)) >= 0:
+            fields = (line.partition(":") for line in buffer[:end].decode().split("\n"))
+            del buffer[: end + 2]
+            searched = 0
+            yield {name: value.removeprefix(" ") for name, _, value in fields}
+        chunk = await anext(reply.rest, None)

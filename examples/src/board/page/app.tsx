@@ -1,12 +1,14 @@
 /** The frame of the page: the user's projects, and the one that the address names. */
 import { useLive } from "@kvorum/client/react";
-import { StrictMode, useState, useSyncExternalStore } from "react";
+import { StrictMode, useCallback, useState, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
 import { listOf, projectsOfUser, USERS } from "../model.js";
 import { Avatar, isOutage, Problem, TitleForm, useWrite } from "./parts.js";
 import { ForeignProject, ProjectEntry } from "./project.js";
 import { kv, post, user, useRemembered } from "./session.js";
 import { SignOut } from "./sign-out.js";
+import { Summary, type Report } from "./summary.js";
+import { isRefused, Refused, useUnsentChanges } from "./unsent.js";
 
 const OTHER = USERS.find((name) => name !== user);
 
@@ -21,10 +23,19 @@ function App() {
   const project = useSyncExternalStore(onHashChange, () => location.hash.slice(1)) || projects?.[0];
   const isMember = project !== undefined && projects?.includes(project);
   const [main, setMain] = useState<Element | null>(null);
+  const [reports, setReports] = useState<Record<string, Report>>({});
+  const onReport = useCallback((of: string, report: Report) => setReports((all) => ({ ...all, [of]: report })), []);
+  const unsent = useUnsentChanges();
+  const refused = unsent?.filter((change) => isRefused(change, projects)) ?? [];
   return (
     <>
       <header>
         <h1>Board</h1>
+        <Summary
+          reports={unsent && projects?.flatMap((each) => reports[each] ?? [])}
+          unsent={unsent?.length ?? 0}
+          refused={refused.length}
+        />
         <form method="post" action={`/${OTHER}/sign-in`} target="_blank">
           <button>Open a tab as {OTHER}</button>
         </form>
@@ -33,11 +44,12 @@ function App() {
         </strong>
         <SignOut />
       </header>
+      {refused.length > 0 && <Refused changes={refused} />}
       <div className="frame">
         <nav aria-label="Projects">
           <div className="links">
             {projects?.map((each) => (
-              <ProjectEntry key={each} project={each} main={each === project ? main : null} />
+              <ProjectEntry key={each} project={each} main={each === project ? main : null} onReport={onReport} />
             ))}
           </div>
           <NewProject />
@@ -93,6 +105,16 @@ function Tips() {
     </aside>
   );
 }
+
+// The first click of a double click may remove what it hits. The second must not hit what takes that place, such as the next issue.
+let clicked: EventTarget | null = null;
+function guardClick(event: MouseEvent): void {
+  if (event.detail <= 1) clicked = event.target;
+  if (event.target === clicked) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+addEventListener("click", guardClick, { capture: true });
 
 document.title = `${user} · Board`;
 // Browsers offer service workers only over HTTPS and on localhost.

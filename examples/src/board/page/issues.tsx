@@ -3,7 +3,7 @@ import type { ListItem } from "@kvorum/client";
 import type { ListEditorState } from "@kvorum/client/react";
 import { useState } from "react";
 import { issuesOf, type Issue } from "../model.js";
-import { Avatar, Conflicts, isOutage, Problem, Time, TitleForm, Unsent } from "./parts.js";
+import { Avatar, Conflicts, isOutage, needsDecision, Problem, Time, TitleForm, Unsent } from "./parts.js";
 import { kv, user } from "./session.js";
 
 interface IssuesProps {
@@ -23,14 +23,20 @@ type View = keyof typeof VIEWS;
 export function Issues(props: IssuesProps) {
   const { items, status, error, set } = props.issues;
   const [{ view, wanted }, show] = useState({ view: "Open" as View, wanted: 0 });
-  // An issue that waits for the user's choice comes first, in every view.
-  const asks = (item: ListItem<Issue>): boolean => item.error?.code === "outcome-unknown";
+  // Each issue whose title is being edited, as it was when its form was opened.
+  const [opened, setOpened] = useState<Record<string, ListItem<Issue> | undefined>>({});
   const found = items
-    .filter((item) => asks(item) || VIEWS[view](item.value))
-    .sort((a, b) => Number(asks(b)) - Number(asks(a)) || b.value.created - a.value.created);
+    .filter((item) => !needsDecision(item) && VIEWS[view](item.value))
+    .sort((a, b) => b.value.created - a.value.created);
   const last = Math.max(0, Math.ceil(found.length / PAGE) - 1);
   const page = Math.min(wanted, last);
-  const shown = found.slice(page * PAGE, (page + 1) * PAGE);
+  const onPage = found.slice(page * PAGE, (page + 1) * PAGE);
+  // An issue that waits for a decision is on every page of every view. So is an open form, even if its issue was deleted.
+  const pinned = items.filter((item) => needsDecision(item) || (opened[item.sort] && !onPage.includes(item)));
+  const deleted = Object.values(opened).flatMap((item) =>
+    item && !items.some(({ sort }) => sort === item.sort) ? [item] : [],
+  );
+  const shown = [...pinned, ...deleted, ...onPage];
 
   const add = (title: string, clear: () => void): void => {
     set(crypto.randomUUID(), { title, owner: user, created: Date.now(), done: false, votes: 0 });
@@ -53,10 +59,17 @@ export function Issues(props: IssuesProps) {
       <TitleForm label="New issue" action="Add" maxLength={200} onSave={add} />
       <ul>
         {shown.map((item) => (
-          <Row key={item.sort} {...props} item={item} />
+          <Row
+            key={item.sort}
+            {...props}
+            item={item}
+            isDeleted={deleted.includes(item)}
+            opened={opened[item.sort]?.value.title}
+            setOpen={(isOpen) => setOpened({ ...opened, [item.sort]: isOpen ? item : undefined })}
+          />
         ))}
       </ul>
-      {status !== "loading" && found.length === 0 && <p className="empty">No issues here.</p>}
+      {status !== "loading" && shown.length === 0 && <p className="empty">No issues here.</p>}
       {status === "loading" && error && <p className="empty">This device has no copy of the issues yet.</p>}
       <div className="pages" hidden={last === 0}>
         <button disabled={page === 0} onClick={() => show({ view, wanted: page - 1 })}>
@@ -71,14 +84,24 @@ export function Issues(props: IssuesProps) {
   );
 }
 
-function Row({ project, issues, members, item }: IssuesProps & { item: ListItem<Issue> }) {
+interface RowProps extends IssuesProps {
+  item: ListItem<Issue>;
+  isDeleted: boolean;
+  /** The title from when the form was opened. Undefined while it is closed. */
+  opened: string | undefined;
+  setOpen: (isOpen: boolean) => void;
+}
+
+function Row({ project, issues, members, item, isDeleted, opened, setOpen }: RowProps) {
   const { sort, value, status, stored } = item;
   const change = (fields: Partial<Issue>): void => issues.set(sort, { ...value, ...fields });
-  // The title from when the form was opened.
-  const [opened, open] = useState<string>();
   const rename = (title: string): void => {
-    if (title !== opened) change({ title });
-    open(undefined);
+    if (title !== opened || isDeleted) change({ title });
+    setOpen(false);
+  };
+  const remove = (): void => {
+    issues.delete(sort);
+    setOpen(false);
   };
 
   return (
@@ -108,7 +131,7 @@ function Row({ project, issues, members, item }: IssuesProps & { item: ListItem<
                 ))}
               </select>
             </label>
-            <button className="quiet" onClick={() => open(value.title)}>
+            <button className="quiet" onClick={() => setOpen(true)}>
               Edit
             </button>
           </div>
@@ -116,10 +139,11 @@ function Row({ project, issues, members, item }: IssuesProps & { item: ListItem<
       ) : (
         <>
           <TitleForm label="Title" action="Save" title={opened} maxLength={200} onSave={rename}>
-            <input type="button" value="Cancel" onClick={() => open(undefined)} />
-            <input type="button" value="Delete" className="danger" onClick={() => issues.delete(sort)} />
+            <input type="button" value="Cancel" onClick={() => setOpen(false)} />
+            <input type="button" value="Delete" className="danger" onClick={remove} />
           </TitleForm>
           {value.title !== opened && <p className="hint">Meanwhile, this issue was renamed to “{value.title}”.</p>}
+          {isDeleted && <p className="hint">Meanwhile, this issue was deleted. Saving brings it back.</p>}
         </>
       )}
       <Unsent {...item} saveAgain={() => issues.saveAgain(sort)} discard={() => issues.discard(sort)} />

@@ -5,6 +5,15 @@ import { useState, type ReactNode, type SubmitEvent } from "react";
 
 const DELETED = "One person deleted this while another changed it.";
 
+/** Whether an editor's document has a conflict, or a save in doubt. */
+export function needsDecision(editor: {
+  stored: { questions: readonly unknown[] } | undefined;
+  error: Error | undefined;
+}): boolean {
+  const { stored, error } = editor;
+  return Boolean(stored?.questions.length) || (error instanceof KvorumError && error.code === "outcome-unknown");
+}
+
 /** Each conflict of a document, with who wrote what. A click resolves it for all users. */
 export function Conflicts<T>(props: { document: Document<T>; decide: (answers: Answers<T>) => Promise<unknown> }) {
   const { write, isBusy, error } = useWrite();

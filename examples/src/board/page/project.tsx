@@ -1,49 +1,60 @@
 /** One project: its settings, which are saved while the user types, its members, its issues and its notes. */
 import { useEditor, useListEditor, useLive, type EditorState } from "@kvorum/client/react";
+import { useLayoutEffect, useSyncExternalStore } from "react";
 import { createPortal } from "react-dom";
 import { issuesOf, listOf, membersOf, projectsOf, USERS, type Project } from "../model.js";
 import { Issues } from "./issues.js";
+import { Notebook } from "./notebook.js";
 import { Notes } from "./notes.js";
-import { Avatar, Conflicts, isOutage, Problem, Status, Unsent, useWrite } from "./parts.js";
-import { kv, post, useRemembered } from "./session.js";
+import { Avatar, Conflicts, isOutage, needsDecision, Problem, Unsent, useWrite } from "./parts.js";
+import { kv, post, user, useRemembered } from "./session.js";
+import type { Report } from "./summary.js";
+
+interface EntryProps {
+  project: string;
+  main: Element | null;
+  onReport: (project: string, report: Report) => void;
+}
 
 /**
  * A project's link, and its view in `main` if it is the current one. The editors of all projects stay open, so each has a copy on this
- * device, and its link can tell that changes are not sent yet.
+ * device, and can report its conflicts and unsent changes.
  */
-export function ProjectEntry({ project, main }: { project: string; main: Element | null }) {
+export function ProjectEntry({ project, main, onReport }: EntryProps) {
   const settings = useEditor(projectsOf(kv), project);
   const issues = useListEditor(issuesOf(kv, project));
+  const notebook = Notebook.of(project);
+  const notes = useSyncExternalStore(notebook.subscribe, () => notebook.state);
   const members = useRemembered(`members/${project}`, useLive(membersOf(kv, project), listOf).value) ?? [];
+
+  const name = settings.value === undefined ? "…" : settings.value.name.trim() || "Untitled";
   const isOffline = isOutage(issues.error) || isOutage(settings.error);
-  const isUnsent = settings.status === "unsaved" || issues.status === "unsaved";
-  const isKept = settings.isKept && issues.isKept;
-  const waiting = isKept ? "Changes not sent yet, kept on this device" : "Changes not saved yet";
-  const isLoading = settings.status === "loading" || issues.status === "loading";
-  const unsent = issues.error || settings.error ? waiting : "Saving…";
-  const status = isUnsent ? unsent : isLoading ? "Loading…" : "Issues and settings are saved";
+  const isLoading = settings.status === "loading" || issues.status === "loading" || (!notes.isConnected && !isOffline);
+  const isUnsent = settings.status === "unsaved" || issues.status === "unsaved" || notes.isUnsent;
+  const isKept = settings.isKept && issues.isKept && (notes.isKept || !notes.isUnsent);
+  const hasFailed = (issues.error ?? settings.error ?? notes.error) !== undefined;
+  const asks = [settings, ...issues.items].some(needsDecision);
+  // Before the page is painted, so that it never shows a change beside "saved".
+  useLayoutEffect(
+    () => onReport(project, { name, isOffline, isLoading, isUnsent, isKept, hasFailed, asks }),
+    [onReport, project, name, isOffline, isLoading, isUnsent, isKept, hasFailed, asks],
+  );
+
   const view = (
     <>
       <div className="project">
         <Settings project={project} settings={settings} />
         <Members project={project} members={members} />
       </div>
-      <p className="summary">
-        {isOffline && (
-          <span>
-            <strong role="alert">Kvorum cannot be reached.</strong> You can keep working.
-          </span>
-        )}
-        <Status text={status} isGood={!isUnsent && !isLoading} />
-      </p>
       <Issues project={project} issues={issues} members={members} />
-      <Notes project={project} isOffline={isOffline} />
+      <Notes notebook={notebook} state={notes} isOffline={isOffline} />
     </>
   );
   return (
     <>
       <a href={`#${project}`} aria-current={main !== null}>
-        {settings.value === undefined ? "…" : settings.value.name.trim() || "Untitled"}
+        {name}
+        {asks && <span className="dot asks" title="Needs your decision" aria-hidden="true" />}
         {isUnsent && <span className="dot unsent" title="Changes not sent yet" aria-hidden="true" />}
       </a>
       {main && createPortal(view, main)}
@@ -88,6 +99,7 @@ function Settings({ project, settings }: { project: string; settings: EditorStat
 function Members({ project, members }: { project: string; members: string[] }) {
   const { write, isBusy, error } = useWrite();
   const others = members.length === 0 ? [] : USERS.filter((name) => !members.includes(name));
+  const change = (path: string): void => write(() => post(`projects/${project}/members/${path}`));
   return (
     <>
       <div className="members">
@@ -97,10 +109,17 @@ function Members({ project, members }: { project: string; members: string[] }) {
           ))}
         </span>
         {others.map((name) => (
-          <button key={name} disabled={isBusy} onClick={() => write(() => post(`projects/${project}/members/${name}`))}>
+          <button key={name} disabled={isBusy} onClick={() => change(name)}>
             Share with {name}
           </button>
         ))}
+        {members
+          .filter((name) => name !== user)
+          .map((name) => (
+            <button key={name} className="quiet" disabled={isBusy} onClick={() => change(`${name}/remove`)}>
+              Remove {name}
+            </button>
+          ))}
       </div>
       <Problem error={error} />
     </>

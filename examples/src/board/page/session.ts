@@ -8,10 +8,16 @@ declare const KVORUM_URLS: string[];
 
 export const user = location.pathname.split("/")[1] as string;
 
+let isSigningOut = false;
+
+/** A network can also hang instead of failing. */
+const get = (path: string) => fetch(path, { signal: AbortSignal.timeout(5_000) });
+
 /** Calls the board's server. */
 export async function post(path: string, body: object = {}): Promise<string> {
+  const signal = AbortSignal.timeout(30_000);
   const headers = { "content-type": "application/json" };
-  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify(body) });
+  const response = await fetch(path, { method: "POST", headers, body: JSON.stringify(body), signal });
   if (!response.ok) throw new Error(await response.text());
   return response.text();
 }
@@ -20,11 +26,11 @@ export async function post(path: string, body: object = {}): Promise<string> {
 async function token(): Promise<string> {
   // A session can also end without a sign-out. The next user must not find what the page has remembered for it.
   for (const each of USERS)
-    if (`${each}/projects` in localStorage && (await fetch(`/${each}/session`)).status === 401) forget(each);
-  const response = await fetch("grant");
+    if (`${each}/projects` in localStorage && (await get(`/${each}/session`)).status === 401) forget(each);
+  const response = await get("grant");
   if (response.ok) return response.text();
   if (response.status !== 401) throw new Error(`the board's server responded with ${response.status}`);
-  location.replace("/");
+  leave();
   return "";
 }
 
@@ -32,17 +38,25 @@ async function token(): Promise<string> {
 export const kv = await connect(KVORUM_URLS, { token, offline: `board/${user}` });
 
 // The user has agreed to lose the unsent changes, so the editors need not ask again before the page is left.
-let hasSignedOut = false;
-addEventListener("beforeunload", (event) => hasSignedOut && event.stopImmediatePropagation());
+addEventListener("beforeunload", (event) => isSigningOut && event.stopImmediatePropagation());
 
-/** Erases the local copy, with its unsent changes. Without a network it rejects and erases nothing, because the session would go on. */
-export async function signOut(): Promise<void> {
-  await fetch("session");
+/** Ends the session, and only then calls `erase`. So if it rejects, the user still has all changes. */
+export async function signOut(erase: () => Promise<void>): Promise<void> {
+  isSigningOut = true;
+  await post("sign-out").catch((error: unknown) => {
+    isSigningOut = false;
+    throw error;
+  });
   forget(user);
-  await kv.offline.erase().catch((error: Error) => alert(`The local copy was not erased: ${error.message}`));
-  await post("sign-out");
-  hasSignedOut = true;
+  await erase().catch((error: Error) =>
+    alert(`You are signed out, but the local copy was not erased: ${error.message}`),
+  );
   location.replace("/");
+}
+
+/** Goes to the sign-in. A sign-out does that itself, when it has erased the copies. */
+function leave(): void {
+  if (!isSigningOut) location.replace("/");
 }
 
 /**
@@ -63,5 +77,5 @@ function forget(whom: string): void {
 
 // The user has signed out in another tab.
 addEventListener("storage", ({ key, newValue }) => {
-  if (key === `${user}/projects` && newValue === null) location.replace("/");
+  if (key === `${user}/projects` && newValue === null) leave();
 });

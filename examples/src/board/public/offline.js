@@ -2,6 +2,9 @@
 const PAGE = "/board.html";
 const FILES = [PAGE, "/board.css", "/app.js"];
 
+/** A network can also hang instead of failing. */
+const PATIENCE_MS = 2_000;
+
 const keepFiles = async () => (await caches.open("board")).addAll(FILES);
 
 addEventListener("install", (event) => event.waitUntil(keepFiles().then(() => skipWaiting())));
@@ -12,6 +15,8 @@ addEventListener("fetch", (event) => {
   const { pathname } = new URL(event.request.url);
   const file = /^\/\w+\/$/.test(pathname) ? PAGE : pathname;
   if (!FILES.includes(file)) return;
-  event.respondWith(fetch(event.request).catch(() => caches.match(file)));
+  const fresh = fetch(event.request);
+  const late = new Promise((_resolve, reject) => setTimeout(reject, PATIENCE_MS));
+  event.respondWith(Promise.race([fresh, late]).catch(async () => (await caches.match(file)) ?? fresh));
   if (file === PAGE) event.waitUntil(keepFiles().catch(() => {}));
 });

@@ -4,7 +4,7 @@
  * bytes in flight, and each call's timeout begins only when it is sent.
  */
 import { sharedLimits } from "@kvorum/core/client";
-import { KvorumError, ValidationError } from "../errors.js";
+import { KvorumError, ValidationError } from "../base/errors.js";
 import type { PlainBucket } from "./plain-bucket.js";
 
 /**

@@ -1,7 +1,7 @@
 /** How Keyv's values are stored, and when they expire. */
 import { deserialize, serialize } from "node:v8";
 import { utf8 } from "#platform";
-import { strictText } from "../codecs/utf8.js";
+import { strictText } from "../values/codecs/utf8.js";
 import { lasting, until, type Draft, type Stored } from "./changes.js";
 
 const TEXT_TYPE = "text/plain; charset=utf-8";

@@ -3,18 +3,18 @@
  * In both cases a read returns one value, by last write wins if there are siblings, and a write replaces it.
  */
 import { touchOf } from "@kvorum/core/client";
-import { NO_OPTIONS, writingOf } from "../buckets/asked.js";
-import { Bucket } from "../buckets/bucket.js";
-import { keeping } from "../buckets/kept.js";
-import { Versions } from "../buckets/versions.js";
-import type { Codec } from "../codecs/codec.js";
-import { DEFAULT_CONTENT_TYPE } from "../connection/commands.js";
-import { ConsistentBucket } from "../consistent/consistent-bucket.js";
-import { Registers } from "../consistent/registers.js";
-import { UpdateLines } from "../updating/update-line.js";
-import { ConditionFailedError } from "../errors.js";
-import type { Kvorum } from "../kvorum.js";
-import { lastWriteWins, LwwAdvice } from "../resolvers/lww.js";
+import { NO_OPTIONS, writingOf } from "../options/asked.js";
+import { Bucket } from "../handles/bucket.js";
+import { keeping } from "../options/kept.js";
+import { Versions } from "../kinds/plain/versions.js";
+import type { Codec } from "../values/codecs/codec.js";
+import { DEFAULT_CONTENT_TYPE } from "../port/commands.js";
+import { ConsistentBucket } from "../handles/consistent-bucket.js";
+import { Registers } from "../kinds/registers/registers.js";
+import { UpdateLines } from "../calls/updating/update-line.js";
+import { ConditionFailedError } from "../base/errors.js";
+import type { Kvorum } from "../handles/kvorum.js";
+import { deleteWins, lastWriteWins, LwwAdvice } from "../values/resolvers/lww.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Change, Draft, Stored } from "./changes.js";
 
@@ -44,9 +44,18 @@ export class PlainBucket {
   readonly #registers: Registers<Stored>;
   readonly #versions: Versions<Stored>;
 
-  static async open(client: Kvorum<boolean>, name: string, consistent: boolean | undefined): Promise<PlainBucket> {
+  static async open(
+    client: Kvorum<boolean>,
+    name: string,
+    consistent: boolean | undefined,
+    isDeleteFinal: boolean,
+  ): Promise<PlainBucket> {
     const isConsistent = consistent === true || (await client.configuration(name)).consistency === "consistent";
-    return new PlainBucket(client.consistentBucket(name, { codec }).registers, isConsistent);
+    return new PlainBucket(
+      client.consistentBucket(name, { codec }).registers,
+      isConsistent,
+      isDeleteFinal ? deleteWins : lastWriteWins,
+    );
   }
 
   /**
@@ -56,9 +65,10 @@ export class PlainBucket {
   private constructor(
     registers: Registers<Stored>,
     readonly isConsistent: boolean,
+    private readonly resolve: typeof lastWriteWins,
   ) {
     const { name, transport } = registers;
-    const options = { ...registers.options, resolve: lastWriteWins };
+    const options = { ...registers.options, resolve };
     // Suppress the usual warning about last write wins in the client. Each write of an adapter replaces all siblings,
     // so none accumulate.
     const advice = new LwwAdvice(transport);
@@ -73,7 +83,11 @@ export class PlainBucket {
   /** Returns the same bucket over a transport that limits the bytes in flight, for many concurrent calls. */
   paced(): PlainBucket {
     const { name, transport, options, kinds } = this.#registers;
-    return new PlainBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.isConsistent);
+    return new PlainBucket(
+      new Registers(name, new PacedTransport(transport), options, kinds),
+      this.isConsistent,
+      this.resolve,
+    );
   }
 
   async get(key: string): Promise<Stored | undefined> {
@@ -114,7 +128,7 @@ export class PlainBucket {
     // Read first, unless all changes are deletes. A put without the context of a read would not replace the values that
     // other processes have written, and would become their sibling.
     const read = changes.some(Boolean) ? await versions.read(key, NO_OPTIONS) : undefined;
-    const applied = this.#apply(changes, read && (await versions.resolvedOf(key, read, lastWriteWins))?.found);
+    const applied = this.#apply(changes, read && (await versions.resolvedOf(key, read, this.resolve))?.found);
     const { draft, isChanged } = applied;
     if (read !== undefined && draft !== undefined && isChanged) {
       const { value, contentType, ttl, expires, isTouch } = draft;

@@ -7,8 +7,8 @@
  * client.
  */
 import { nextTick, warn } from "#platform";
-import { at, errorAt } from "../buckets/error-at.js";
-import { KvorumError, ValidationError } from "../errors.js";
+import { at, errorAt } from "../base/error-at.js";
+import { KvorumError, ValidationError } from "../base/errors.js";
 import { shownKey } from "../base/key.js";
 import { untilAnswered } from "../base/retryable.js";
 import { Burst, type Pace } from "./burst.js";
@@ -41,9 +41,11 @@ export class PlainStore {
   readonly #rounds = new Map<string, Round>();
   readonly #watches = new Set<AbortController>();
 
+  /** With `isDeleteFinal`, a delete wins over a concurrent change of the value, which would otherwise keep the key. */
   constructor(
     readonly options: AdapterOptions,
     library: string,
+    private readonly isDeleteFinal = false,
   ) {
     if (!options?.client || !["object", "function"].includes(typeof options.client))
       throw new TypeError("the adapter needs a client, such as { client: connect(seeds) }");
@@ -204,6 +206,11 @@ export class PlainStore {
   }
 
   async #ask(): Promise<PlainBucket> {
-    return PlainBucket.open(await clientFrom(this.options.client), this.#name, this.options.consistent);
+    return PlainBucket.open(
+      await clientFrom(this.options.client),
+      this.#name,
+      this.options.consistent,
+      this.isDeleteFinal,
+    );
   }
 }

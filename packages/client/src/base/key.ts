@@ -1,6 +1,6 @@
 /** The types and helpers for what a call addresses: a key, or in an ordered bucket one item of a key. */
 import { shownNames, sortProblem } from "@kvorum/core/client";
-import { ValidationError } from "../errors.js";
+import { ValidationError } from "./errors.js";
 
 /**
  * A key with the sort key of one of its items. Leaving out `sort` is the same as passing the key alone, which in an

@@ -1,6 +1,6 @@
 /** Tells temporary errors, for which a retry may succeed, from permanent ones. */
-import { KvorumError, type KvorumErrorCode, type KvorumErrorDetails } from "../errors.js";
-import { pause, type CallEnds } from "../waits/aborts.js";
+import { KvorumError, type KvorumErrorCode, type KvorumErrorDetails } from "./errors.js";
+import { pause, type CallEnds } from "./waits/aborts.js";
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;

@@ -1,7 +1,7 @@
 /** Implements the core's clock with the system's clocks and timers. */
 import type { Clock } from "@kvorum/core/client";
 import { nextTurn, realTime } from "#platform";
-import { unref } from "../waits/keep-alive.js";
+import { unref } from "./waits/keep-alive.js";
 
 /**
  * The system's clock. Only `wallMs` follows a test's fake timers. Its timers do not keep the process alive, so work

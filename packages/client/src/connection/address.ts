@@ -1,5 +1,5 @@
 /** Parses the address of a member's peer port, `host:port`. IPv6 hosts stand in brackets: `[::1]:7401`. */
-import { ValidationError } from "../errors.js";
+import { ValidationError } from "../base/errors.js";
 
 const ADDRESS = /^(?:\[([0-9A-Fa-f:.]+)\]|([^:[\]\s]+)):(\d{1,5})$/;
 

@@ -4,82 +4,25 @@
  */
 import {
   isGrant,
-  refusalTexts,
   type Failure,
   type Message,
   type RefusalKind,
-  type PutCommand,
   type SlowPeers,
+  NEEDS_UPGRADE,
 } from "@kvorum/core/client";
-import { knowsNoParts, laterFeatureOf } from "./earlier-release.js";
-import {
-  ClosedError,
-  errorOf,
-  KvorumError,
-  OverloadedError,
-  TimeoutError,
-  UnreachableError,
-  ValidationError,
-} from "../errors.js";
-import type { GrantReview } from "./grant-review.js";
-import { isHedgeable, mayWrite } from "./may-write.js";
+import { ClosedError, errorOf, KvorumError, OverloadedError, TimeoutError, ValidationError } from "../base/errors.js";
+import { isHedgeable, isLongPoll, mayWrite } from "./may-write.js";
 import { isPassing } from "../base/retryable.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
 import { eitherOfTwo, type Settle } from "./settle.js";
-import type { Tokens } from "./tokens.js";
-import type { RequestTrace } from "../transports/trace.js";
-
-/** The message to send, where to route it, and how to recognize its response. */
-export interface CallRequest<T> {
-  readonly message: Message;
-  /** The owners of this partition are asked first. */
-  readonly partition: number;
-  /**
-   * For a put or delete of an eventually consistent key: a hash of the key. Overlapping writes with the same hash go to
-   * the same member (`OverlappingWrites`).
-   */
-  readonly writtenKey?: number | undefined;
-  /**
-   * Whether the request should go to the partition's first owner, which is usually its proposer, however busy that
-   * owner is. Writes of registers set this, and so do the reads that begin an update.
-   */
-  readonly isForProposer?: boolean;
-  /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
-  readonly isOfDocument?: boolean | undefined;
-  /**
-   * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
-   * idempotency key (I72).
-   */
-  readonly isRepeatable: boolean;
-  /**
-   * Converts the response into the call's result. Returns undefined if `message` is not a valid response to this
-   * request.
-   */
-  accept(message: Message): T | undefined;
-}
-
-/** A request (`question`) with its options, and the trace that records which members it was sent to. */
-export interface Asked<T> {
-  readonly question: CallRequest<T>;
-  readonly timeoutMs: number;
-  /** The longest that the call may take, if a slow network makes `timeoutMs` grow. See `CallOptions.limitMs`. */
-  readonly limitMs?: number | undefined;
-  /**
-   * If a read has had no response for this long, it is also sent to a second member (a hedged read). Without this
-   * option, a read is hedged when its member is found to be slower than the others.
-   */
-  readonly hedgeMs?: number | undefined;
-  readonly isImpatient?: boolean | undefined;
-  readonly isUrgent?: boolean | undefined;
-  readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
-}
+import { repeated, type Asked, type CallRequest } from "./call-request.js";
+import { FailedAttempts } from "./failed-attempts.js";
+import { CallToken, type TokenSource } from "./call-token.js";
 
 /** The functions of the client that a call uses. */
-export interface Dispatcher {
+export interface Dispatcher extends TokenSource {
   readonly closed: boolean;
-  readonly tokens: Tokens;
-  readonly review: GrantReview;
   readonly slowPeers: Pick<SlowPeers, "countRead" | "takeHedge">;
   nowMs(): number;
   next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
@@ -99,11 +42,6 @@ export interface Dispatcher {
    * soon requests a new one.
    */
   doubtRing(): void;
-  /**
-   * Discards the current token, and stops using the connections that were opened with it. The next request connects
-   * with a new token.
-   */
-  renewToken(): void;
 }
 
 /**
@@ -113,8 +51,6 @@ export interface Dispatcher {
 const GRACE_MS = 100;
 /** A timeout or a late response counts against a member only if the request has waited there for at least this long. */
 const FAIR_WAIT_MS = 500;
-const SIGNED_OUT =
-  'the user is signed out: the token function returned "", and this cluster requires a token or a grant';
 
 export class Call<T> implements Waiter {
   sentMs: number;
@@ -122,40 +58,14 @@ export class Call<T> implements Waiter {
   readonly latestMs: number;
   readonly #begunMs: number;
   #deadlineMs: number;
-  /**
-   * The value of `Tokens.generation` when the request was last sent. It shows whether the token has been replaced
-   * since.
-   */
-  #generation = 0;
-  /** Whether this call has already been repeated with a new token. */
-  #hasRenewed = false;
-  /**
-   * The value of `Tokens.asks` when the call began. It shows whether a grant was fetched before or after that moment.
-   */
-  readonly #asks: number;
-  /** Whether the call has been repeated with a new grant after a `forbidden` error. */
-  #isReviewed = false;
+  readonly #token: CallToken;
   #message: Message;
   #member: Member | undefined;
   #tried: readonly Member[];
   /** Whether an earlier attempt may have reached a member. */
   #mayHaveArrived = false;
-  #reasons = "";
-  /** Whether every member that was asked speaks another protocol. */
-  #isForeign = true;
-  /** The reason that a member gave for rejecting this client's token. */
-  #disbelief: string | undefined;
-  /** The reason that a member gave for rejecting this client's TLS certificate. */
-  #distrust: string | undefined;
-  /**
-   * Set if a member was skipped because its release does not support the request. This is the call's error if no other
-   * member serves it.
-   */
-  #refusal: Pick<Failure, "code" | "detail"> | undefined;
-  /** Whether a member of another cluster has rejected the connection. */
-  #metOther = false;
-  /** Whether a member of the client's own cluster has responded with an error. */
-  #metOwn = false;
+  /** Created at the first failure, because most calls have none. */
+  #failedAttempts: FailedAttempts | undefined;
   #settled = false;
   #settle: Settle<T>;
   /** Whether this is a read that may also be sent to a second member (hedged), and has not been so far. */
@@ -177,7 +87,7 @@ export class Call<T> implements Waiter {
     this.#settle = settle;
     this.#tried = tried;
     this.isHedged = tried.length === 0 && isHedgeable(asked.question.message);
-    this.#asks = dispatcher.tokens.asks;
+    this.#token = new CallToken(dispatcher);
     this.#message = asked.question.message;
     this.#begunMs = this.sentMs = nowMs;
     this.#deadlineMs = nowMs + asked.timeoutMs;
@@ -221,7 +131,7 @@ export class Call<T> implements Waiter {
   }
 
   get isWatch(): boolean {
-    return this.#message.kind === "client-watch";
+    return isLongPoll(this.#message);
   }
 
   get isImpatient(): boolean {
@@ -262,16 +172,13 @@ export class Call<T> implements Waiter {
     if (value === undefined)
       return this.fail(this.#error("protocol", `${message.kind} is not a valid response to this request`));
     if (this.#settled) return;
-    if (this.#isReviewed) this.dispatcher.review.helped();
+    if (this.#token.isReviewed) this.dispatcher.review.helped();
     this.#end();
     this.#settle.resolve(value);
   }
 
   lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void {
-    this.#isForeign &&= isForeign;
-    if (refusal === "unauthorized") this.#disbelief ??= reason;
-    if (refusal === "distrusted") this.#distrust ??= reason;
-    this.#metOther ||= refusal === "foreign-cluster";
+    this.#failures.lost(reason, isForeign, refusal);
     this.dispatcher.doubtRing();
     this.#askElsewhere(reason, sent, () => this.#unreachable());
   }
@@ -284,10 +191,7 @@ export class Call<T> implements Waiter {
     if (this.#settled) return;
     const nowMs = this.dispatcher.nowMs();
     this.#deadlineMs = Math.min(nowMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
-    if (this.#deadlineMs <= nowMs) {
-      this.#isForeign = false;
-      this.#note("no connection was ready in time");
-    }
+    if (this.#deadlineMs <= nowMs) this.#failures.unsent("no connection was ready in time");
     this.#askAgain(nowMs, () => this.#unreachable());
   }
 
@@ -342,24 +246,24 @@ export class Call<T> implements Waiter {
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) {
-        if (this.#disbelief !== undefined && this.#renew()) return;
+        if (this.#failures.isTokenRejected && this.#renew()) return;
         return this.fail(full ? this.#overloaded() : this.#unreachable());
       }
-      const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
+      // A member of release 0.6 would close the connection, and fail the other calls on it.
+      if (member.isOfRelease06 && "lacksList" in this.#message)
+        return this.fail(new ValidationError("bad-parameter", NEEDS_UPGRADE));
+      const result = member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
         // Record the token's generation only once a connection has taken the request. If a rejected token fails many
         // calls at once, the first of them discards it and asks for a new one. The others must still see that they used
         // the old token, or each would discard the new one again.
-        this.#generation = generation;
+        this.#token.generation = generation;
         this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
         return;
       }
       if (result === "too-large") return this.fail(this.#tooLarge());
-      if (result === "closed") {
-        this.#isForeign = false;
-        this.#note(member.failure);
-      }
+      if (result === "closed") this.#failures.unsent(member.failure);
       full ||= result === "full";
       this.#tried = [...this.#tried, member];
     }
@@ -379,17 +283,8 @@ export class Call<T> implements Waiter {
     if (!isSent) this.resume();
   }
 
-  #isTooEarly(member: Member): boolean {
-    const feature = member.isEarlier ? laterFeatureOf(this.#message) : undefined;
-    if (feature === undefined) return false;
-    const detail = `${feature} needs every member to run release 0.2 or later, and ${member.address} runs 0.1`;
-    this.#refusal = { code: "bad-parameter", detail };
-    return true;
-  }
-
   #failed(failure: Failure): void {
-    this.#isForeign = false;
-    this.#metOwn = true;
+    this.#failures.answered();
     // Prefer other members after a temporary error, with two exceptions. A transaction conflict is not the member's
     // fault, and a retry keeps its place in the queue only at the same member. And a user who has exceeded a limit
     // could multiply it by moving from node to node (I1273).
@@ -397,12 +292,6 @@ export class Call<T> implements Waiter {
       this.#member?.refused();
       if (failure.code === "overloaded") this.#member?.leave(this.sentMs);
       else this.#leaveMember();
-    }
-    if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
-      return this.#passEarlierRelease(this.#message, failure);
-    if (this.#message.kind === "client-set-bucket" && knowsNoParts(failure.detail)) {
-      this.#refusal = failure;
-      return this.#askElsewhere(failure.detail, false, () => this.#unreachable());
     }
     // These errors concern only the member that was asked, so another one may succeed.
     const elsewhere = failure.code === "not-owner" || failure.code === "stopping" || failure.code === "storage-failed";
@@ -417,67 +306,41 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
   }
 
-  /**
-   * Handles `bad-context` for a write of a document, by trying another member. A member of release 0.2 does not know
-   * documents, and responds to every such write with that error. If the context is empty or comes from an update's own
-   * read, it cannot be bad, so the old release must be the cause. If the program passed the context, the final error
-   * names both possible causes.
-   */
-  #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
-    const need = "documents need every member to run a release later than 0.2";
-    const isCertain = context.length === 0 || document?.action === "update";
-    if (isCertain) this.#member?.blame();
-    this.#refusal = isCertain
-      ? { code: "bad-parameter", detail: `${need}: upgrade ${this.#member?.address}` }
-      : { code: "bad-context", detail: `${failure.detail} (also, ${need})` };
-    this.#askElsewhere(failure.detail, false, () => this.#unreachable());
-  }
-
-  /**
-   * Handles a rejected token: repeats the request with a new token, if the program gave a token function. Returns
-   * whether it did so. A call asks for a new token only once, unless it is a watch, which can last long enough for the
-   * second token to expire too.
-   */
+  /** Handles a rejected token. Returns whether the request is repeated with a new one. */
   #renew(): boolean {
-    const { dispatcher } = this;
-    const { isRenewable, isProven, generation } = dispatcher.tokens;
-    if (!isRenewable || this.#settled || dispatcher.closed) return false;
-    if (this.#hasRenewed && generation === this.#generation && !(this.isWatch && isProven)) return false;
-    if (generation === this.#generation) dispatcher.renewToken();
-    if (this.#mayHaveArrived && !this.asked.question.isRepeatable) return false;
-    this.#hasRenewed = true;
-    this.#disbelief = undefined;
-    this.#reasons = "";
-    this.#tried = [];
-    this.resume();
+    if (this.#settled || this.dispatcher.closed || !this.#token.renew(this.isWatch) || !this.#mayRepeat) return false;
+    this.#token.hasRenewed = true;
+    this.#startAgain(true);
     return true;
   }
 
-  /**
-   * Handles a `forbidden` error: asks the token function for a new grant, and repeats the request if that grant has
-   * different permissions. Otherwise the call fails with `error`.
-   */
+  /** Handles a `forbidden` error: repeats the request if a new grant has other permissions, and otherwise fails. */
   #review(error: () => KvorumError): void {
-    const { tokens, review } = this.dispatcher;
-    const done = (): void => {
-      const mayRepeat = !this.#mayHaveArrived || this.asked.question.isRepeatable;
-      if (tokens.generation === this.#generation || !mayRepeat) return this.fail(error());
-      this.#isReviewed = true;
-      this.#reasons = "";
-      this.#tried = [];
-      this.resume();
-    };
-    if (!tokens.isRenewable || this.#settled || tokens.generation !== this.#generation) return done();
+    if (this.#settled) return;
     // Wait for at most three quarters of the remaining time. Some writes begin with a read that they can do without,
     // and if the token function hangs during that read, they still need time for the write itself.
     const untilMs = this.latestMs - (this.latestMs - this.dispatcher.nowMs()) / 4;
-    review.wait({ asks: this.#asks, isPatient: this.isWatch, untilMs, done });
+    this.#token.review(this.isWatch, untilMs, (isNew) => {
+      if (!isNew || !this.#mayRepeat) return this.fail(error());
+      this.#token.isReviewed = true;
+      this.#startAgain(false);
+    });
+  }
+
+  get #mayRepeat(): boolean {
+    return !this.#mayHaveArrived || this.asked.question.isRepeatable;
+  }
+
+  #startAgain(wasTokenRejected: boolean): void {
+    this.#failures.startAgain(wasTokenRejected);
+    this.#tried = [];
+    this.resume();
   }
 
   #askElsewhere(reason: string, sent: boolean, lastError: () => KvorumError): void {
     if (this.#settled) return;
     this.#mayHaveArrived ||= sent;
-    this.#note(reason);
+    this.#failures.note(reason);
     if (this.#member !== undefined) this.#tried = [...this.#tried, this.#member];
     this.#askAgain(this.dispatcher.nowMs(), lastError, 1);
   }
@@ -494,8 +357,8 @@ export class Call<T> implements Waiter {
     this.#dispatch(this.#deadlineMs - nowMs);
   }
 
-  #note(reason: string): void {
-    this.#reasons += `${this.#reasons === "" ? "" : "; "}${reason}`;
+  get #failures(): FailedAttempts {
+    return (this.#failedAttempts ??= new FailedAttempts());
   }
 
   #effect(): "none" | "unknown" {
@@ -508,34 +371,7 @@ export class Call<T> implements Waiter {
   }
 
   #unreachable(): KvorumError {
-    if (this.#refusal !== undefined) return errorOf({ ...this.#refusal, effect: this.#effect() });
-    const reasons = this.#reasons === "" ? "" : `: ${this.#reasons}`;
-    if (this.#reasons !== "" && this.#isForeign) {
-      return new KvorumError(
-        "protocol",
-        `no member was found at this address${reasons}. \`kvorum members\` shows the peer ports`,
-      );
-    }
-    // A client never switches to another cluster, because the contexts and values that the program holds mean nothing
-    // there.
-    if (this.#metOther && !this.#metOwn) {
-      const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
-      return new KvorumError("cluster-changed", message, { effect: this.#effect() });
-    }
-    if ((this.#distrust ?? this.#disbelief) !== undefined) {
-      const { current = "", isRenewable, user, otherUser } = this.dispatcher.tokens;
-      // Members explain what is wrong with a grant, but not what is wrong with an ordinary token.
-      const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
-      const signedOut = otherUser === undefined ? SIGNED_OUT : otherUserText(user, otherUser);
-      const usual = isRenewable && current === "" ? signedOut : refusalTexts.unauthorized;
-      return new KvorumError("unauthorized", why ?? usual, { effect: this.#effect() });
-    }
-    const effect = this.#effect();
-    const { failure } = this.dispatcher.tokens;
-    if (failure !== undefined) return new UnreachableError(failure.message, { effect, cause: failure.cause });
-    return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
-      effect,
-    });
+    return this.#failures.error(this.#effect(), this.dispatcher.tokens);
   }
 
   #overloaded(): OverloadedError {
@@ -545,21 +381,4 @@ export class Call<T> implements Waiter {
   #tooLarge(): ValidationError {
     return new ValidationError("too-large", "the request exceeds the maximum frame size", { effect: this.#effect() });
   }
-}
-
-function otherUserText(user: string | undefined, other: string): string {
-  const own = JSON.stringify(user);
-  const given = JSON.stringify(other);
-  return `the token function returned a grant for another user: its sub is ${given}, and this client belongs to ${own}; sign in as ${own} again, or close the client and connect anew`;
-}
-
-/**
- * Marks a write as a possible retry, so that the coordinator checks whether an earlier attempt was applied. It also
- * adds `afterMs` to the write's age, if that is known.
- */
-function repeated(message: Message, afterMs: number): Message {
-  if (message.kind !== "put" || message.operation === undefined) return message;
-  const { maybeRetry, ageMs: before = maybeRetry ? undefined : 0 } = message.operation;
-  const ageMs = before === undefined ? undefined : Math.ceil(before + afterMs);
-  return { ...message, operation: { ...message.operation, maybeRetry: true, ageMs } };
 }

@@ -14,9 +14,9 @@ import {
   type Message,
   type Primitives,
 } from "@kvorum/core/client";
-import { Call, type Asked, type Dispatcher, type CallRequest } from "./call.js";
+import { Call, type Dispatcher } from "./call.js";
 import type { Dialer } from "./dialer.js";
-import { ClosedError, ValidationError } from "../errors.js";
+import { ClosedError, ValidationError } from "../base/errors.js";
 import { GrantReview } from "./grant-review.js";
 import type { ClientPeer } from "./member-connection.js";
 import { abortable, type Settle } from "./settle.js";
@@ -24,17 +24,18 @@ import type { Member } from "./member.js";
 import { OverlappingWrites } from "./overlapping-writes.js";
 import { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION, Router } from "./router.js";
-import type { HedgeOptions } from "./request-options.js";
+import type { HedgeOptions } from "../port/request-options.js";
 import { SendTurn } from "./send-turn.js";
 import { SlabPool } from "./slab-pool.js";
 import { systemClock } from "../base/system-clock.js";
-import { onReturn } from "../platform/network-events.js";
-import { onPageEnd } from "../platform/page-end.js";
-import type { TlsOptions } from "../tls/tls-options.js";
+import { onReturn } from "../base/platform/network-events.js";
+import { onPageEnd } from "../base/platform/page-end.js";
+import type { TlsOptions } from "../base/tls/tls-options.js";
 import { Tokens, type Token } from "./tokens.js";
-import { pause } from "../waits/aborts.js";
-import { KeepAlive } from "../waits/keep-alive.js";
-import { now, realNow } from "../waits/time.js";
+import { pause } from "../base/waits/aborts.js";
+import { KeepAlive } from "../base/waits/keep-alive.js";
+import { now, realNow } from "../base/waits/time.js";
+import type { CallRequest, Asked } from "./call-request.js";
 
 export interface ClientOptions {
   /**

@@ -2,9 +2,9 @@
 import type { Address } from "@kvorum/core/client";
 import { peerSockets, warn, webSockets } from "#platform";
 import { parseAddress } from "./address.js";
-import { reasonOf, ValidationError } from "../errors.js";
-import type { FrameSocket } from "./frame-socket.js";
-import type { TlsOptions } from "../tls/tls-options.js";
+import { reasonOf, ValidationError } from "../base/errors.js";
+import type { FrameSocket } from "../base/platform/frame-socket.js";
+import type { TlsOptions } from "../base/tls/tls-options.js";
 import { UrlSocket } from "./url-socket.js";
 
 const CLIENT_PATH = "/v1/client";

@@ -1,15 +1,12 @@
 /** Gets the first ring of a new client, from whichever seed responds first. */
 import { sharedLimits } from "@kvorum/core/client";
-import { runsFirstRelease } from "#platform";
-import { parseAddress } from "./address.js";
 import type { ClientSession } from "./client-session.js";
-import { KvorumError, TimeoutError, UnreachableError } from "../errors.js";
-import { FIRST_RELEASE, FULL_STOP, THIS_RELEASE } from "./first-release.js";
+import { KvorumError, TimeoutError, UnreachableError } from "../base/errors.js";
 import { URL_OPENING_MS } from "./member-connection.js";
 import { isPassing } from "../base/retryable.js";
 import { UnopenedError } from "./url-socket.js";
-import { onAbort } from "../waits/aborts.js";
-import { now, timeOutAfter } from "../waits/time.js";
+import { onAbort } from "../base/waits/aborts.js";
+import { now, timeOutAfter } from "../base/waits/time.js";
 
 /** The time between two requests for the ring. The next request is sent even if the previous one is still pending. */
 const ASK_AGAIN_MS = 250;
@@ -20,7 +17,7 @@ const LOOPBACK = /^(127\.|::1$)/;
  */
 const NO_PROCESS = ". Is a cluster running? `npx kvorum dev` starts one here";
 const NO_WEB_SOCKET =
-  ". Check that the URL leads to the HTTP port of a node of release 0.4 or later, that its --cors-origin " +
+  ". Check that the URL leads to the HTTP port of a node, that its --cors-origin " +
   "allows this page's origin, and that each proxy forwards WebSocket upgrades of /v1/client";
 
 /**
@@ -28,15 +25,9 @@ const NO_WEB_SOCKET =
  * starting, and their names may not resolve yet. A seed that does not respond does not delay the next one.
  *
  * `givenMs` is the program's timeout. Without it, the wait is longer for as long as some URL has not failed yet,
- * because a WebSocket can take long to open on a slow network. `plainSeeds` are the seeds that are reached over TCP
- * without TLS. If one of them closes the connection, it is tested for running the incompatible first release.
+ * because a WebSocket can take long to open on a slow network.
  */
-export function firstRing(
-  session: ClientSession,
-  givenMs: number | undefined,
-  signal?: AbortSignal,
-  plainSeeds: readonly string[] = [],
-): Promise<void> {
+export function firstRing(session: ClientSession, givenMs: number | undefined, signal?: AbortSignal): Promise<void> {
   const begunMs = now();
   const unfailed = new Set(session.dialer.hasUrls ? session.dialer.seeds : []);
   let timeoutMs = givenMs ?? (unfailed.size > 0 ? URL_OPENING_MS : sharedLimits.requestTimeoutMs);
@@ -50,26 +41,16 @@ export function firstRing(
       settle();
     };
     const forget = signal && onAbort(signal, () => end(() => reject(signal.reason)));
-    const probed = new Set<string>();
-    const old = new Set<string>();
-    const probe = async (seed: string): Promise<void> => {
-      probed.add(seed);
-      if (!(await runsFirstRelease(parseAddress(seed)))) return;
-      old.add(seed);
-      // Give up only if all seeds run the first release. Until then, another seed may still respond.
-      if (plainSeeds.every((each) => old.has(each))) end(() => reject(tooOld(old)));
-    };
     let hint = "";
-    session.watchUnmet((seed, { isCutOff, error }) => {
+    session.watchUnmet((seed, error) => {
       if (unfailed.delete(seed) && unfailed.size === 0)
         timeoutMs = givenMs ?? Math.max(sharedLimits.requestTimeoutMs, Math.round(now() - begunMs));
       if (error instanceof UnopenedError) hint = NO_WEB_SOCKET;
       else if (error?.code === "ECONNREFUSED" && LOOPBACK.test(error.address ?? "")) hint ||= NO_PROCESS;
-      if (isCutOff && plainSeeds.includes(seed) && !probed.has(seed)) void probe(seed);
     });
     const ask = (): void => {
       const leftMs = begunMs + timeoutMs - now();
-      if (leftMs <= 0) return end(() => reject(old.size > 0 ? tooOld(old) : afterAll(failure, timeoutMs, hint)));
+      if (leftMs <= 0) return end(() => reject(afterAll(failure, timeoutMs, hint)));
       cancelAsk = timeOutAfter(Math.min(ASK_AGAIN_MS, leftMs), ask);
       session.refreshRing().then(
         () => end(resolve),
@@ -83,11 +64,6 @@ export function firstRing(
     };
     ask();
   });
-}
-
-function tooOld(seeds: ReadonlySet<string>): KvorumError {
-  const met = `${FIRST_RELEASE} at ${[...seeds].join(", ")} cannot work with this client, ${THIS_RELEASE}`;
-  return new KvorumError("protocol", `${met}: ${FULL_STOP}`);
 }
 
 /**

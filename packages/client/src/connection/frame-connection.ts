@@ -23,11 +23,11 @@ import {
 } from "@kvorum/core/client";
 export type { SendResult } from "@kvorum/core/client";
 import { nextTick } from "#platform";
-import type { FrameSocket, SocketError } from "./frame-socket.js";
+import type { FrameSocket, SocketError } from "../base/platform/frame-socket.js";
 import { ProgressWatch, type ProgressLimits } from "./progress-watch.js";
 import type { SendTurn } from "./send-turn.js";
 import { SLAB_BYTES_FULL, type SlabPool } from "./slab-pool.js";
-import { certifiedBy, datesAdvice, readyEvent } from "../tls/certified.js";
+import { certifiedBy, datesAdvice, readyEvent } from "../base/tls/certified.js";
 
 export interface FrameConnectionOptions extends ProgressLimits {
   readonly messages: MessageSet<Message>;
@@ -143,6 +143,11 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   get open(): boolean {
     return this.#state === "open";
+  }
+
+  /** True until the other side's greeting shows a later release. */
+  get speaksRelease06(): boolean {
+    return this.#parser.encoder === this.options.messages.release06;
   }
 
   /** Whether the connection was established, so that sent frames may have arrived. */
@@ -268,7 +273,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     if (this.#queuedBytes >= queueBytesMax) return "full";
     const start = slab.length;
     try {
-      encodeFrame(this.options.messages, slab, clusterId, envelope);
+      encodeFrame(this.#parser.encoder, slab, clusterId, envelope);
     } catch (error) {
       // Remove the incomplete frame: if it were sent, the receiver would close the connection, and other requests on it would fail.
       slab.length = start;

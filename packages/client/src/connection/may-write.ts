@@ -15,15 +15,26 @@ export type RequestKind =
 export function mayWrite(request: RequestKind): boolean {
   if (request.kind === "transact") return request.operations.some(isWrite);
   const { kind } = request;
-  return kind === "put" || kind === "client-puts" || kind === "client-set-bucket" || kind === "client-delete-bucket";
+  return (
+    kind === "put" ||
+    kind === "client-puts" ||
+    kind === "client-set-bucket" ||
+    kind === "client-delete-bucket" ||
+    kind === "delete-subscription"
+  );
+}
+
+/** Whether a member may hold the request until it has something to tell, so that a late response shows no slowness. */
+export function isLongPoll({ kind }: Message): boolean {
+  return kind === "client-watch" || kind === "work-on-subscription";
 }
 
 /**
  * Whether the request may be sent to two members at the same time (hedged). Only reads may, with two exceptions: a
- * watch is slow on purpose, and a transaction with an idempotency key stores a transaction record even if it only
+ * long poll is slow on purpose, and a transaction with an idempotency key stores a transaction record even if it only
  * reads.
  */
 export function isHedgeable(message: Message): boolean {
   if (message.kind === "transact" && message.idempotencyKey !== undefined) return false;
-  return message.kind !== "client-watch" && !mayWrite(message);
+  return !isLongPoll(message) && !mayWrite(message);
 }

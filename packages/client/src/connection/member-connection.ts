@@ -21,10 +21,10 @@ import {
   type SlowPeers,
 } from "@kvorum/core/client";
 import type { Dialer } from "./dialer.js";
-import { reasonOf } from "../errors.js";
+import { reasonOf } from "../base/errors.js";
 import { FrameConnection, type FrameConnectionOptions, type SendResult } from "./frame-connection.js";
 import { LineTimes } from "./line-times.js";
-import { readyEvent } from "../tls/certified.js";
+import { readyEvent } from "../base/tls/certified.js";
 import type { Tokens } from "./tokens.js";
 
 /** State that all connections of one client share. */
@@ -49,7 +49,7 @@ export interface ClientPeer {
   /** The estimated round-trip time of the connection that has most recently received a response. */
   roundTripMs: number;
   /** Called for each connection that ends before its handshake has completed. */
-  onUnmet?: ((address: Address, ending: Pick<FrameConnection, "isCutOff" | "error">) => void) | undefined;
+  onUnmet?: ((address: Address, error: FrameConnection["error"]) => void) | undefined;
 }
 
 /**
@@ -141,7 +141,6 @@ export class MemberConnection {
    * no effect.
    */
   #lastRead: number | undefined;
-  #isEarlier = false;
   readonly dialledMs: number;
   /**
    * When the socket had opened and the handshake message was sent. The first round trip is measured from this moment.
@@ -193,9 +192,8 @@ export class MemberConnection {
     return this.#greeted && this.open;
   }
 
-  /** Whether the connection is open, and its handshake has shown that the member speaks the protocol of release 0.1. */
-  get isEarlier(): boolean {
-    return this.#isEarlier && this.open;
+  get isOfRelease06(): boolean {
+    return this.#greeted && this.#frames.speaksRelease06;
   }
 
   get isGathering(): boolean {
@@ -226,13 +224,12 @@ export class MemberConnection {
   }
 
   /**
-   * Sends a ping, and returns false if that is not possible yet (see `PeerLine.ping`). Release 0.1 has no ping, so it
-   * gets a request for the ring, to which it also responds at once.
+   * Sends a ping, and returns false if that is not possible yet (see `PeerLine.ping`).
    */
   ping(done: (report: PeerReport | undefined) => void): boolean {
     if (!this.greeted) return false;
     const requestId = this.#waiters.nextId();
-    const message: Message = { kind: this.#isEarlier ? "ring" : "ping" };
+    const message: Message = { kind: "ping" };
     if (this.#frames.send(this.peer.clusterId, { requestId, deadlineMs: SILENT_MS, message }) !== "taken") return false;
     this.#ping = { requestId, done };
     return true;
@@ -379,7 +376,6 @@ export class MemberConnection {
     switch (this.#handshake.judge(frame)) {
       case "greeted":
         this.#greeted = true;
-        this.#isEarlier = frame.earlierProtocol !== undefined;
         this.#frames.allow(peer.frames.messages.framesFrom("answering"));
         this.#line.greeted(peer.clock.monotonicMs() - this.#openedMs);
         this.promptness.usualMs = this.#line.roundTripMs;
@@ -432,7 +428,7 @@ export class MemberConnection {
     const { refusal } = this.#handshake;
     this.#ping?.done(undefined);
     this.promptness.endSilence();
-    if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);
+    if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames.error);
     this.ended({ wasGreeted: this.#greeted, wasAwaited: waiters.length > 0, reason, refusal });
     for (const waiter of held) waiter.lost(reason, false, isForeign, refusal);
     for (const [requestId] of waiters) {

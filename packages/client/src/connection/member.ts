@@ -9,8 +9,8 @@
 import type { Address, Message, PeerReport, Promptness } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
 import { MemberConnection, type ClientPeer, type Ending, type Waiter } from "./member-connection.js";
-import { isOffline } from "../platform/network-events.js";
-import { isPageEnding } from "../platform/page-end.js";
+import { isOffline } from "../base/platform/network-events.js";
+import { isPageEnding } from "../base/platform/page-end.js";
 
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
@@ -164,14 +164,13 @@ export class Member {
     return this.#unchecked.length > 0;
   }
 
+  get isOfRelease06(): boolean {
+    return this.#connection?.isOfRelease06 === true;
+  }
+
   /** Whether the member is connected, and the handshake has completed. */
   get ready(): boolean {
     return this.#connection?.greeted === true;
-  }
-
-  /** Whether the member is connected, and runs release 0.1. */
-  get isEarlier(): boolean {
-    return this.#connection?.isEarlier === true;
   }
 
   /**

@@ -24,10 +24,11 @@ import {
   type Message,
   type Operation,
   type Transacted,
+  type SubscriptionRequest,
   type WatchQuery,
   type Primitives,
 } from "@kvorum/core/client";
-import { GatheredPuts } from "../bulk/gathered-puts.js";
+import { GatheredPuts } from "./gathered-puts.js";
 import {
   checkedKey,
   DEFAULT_CONTENT_TYPE,
@@ -41,18 +42,17 @@ import {
   tooLarge,
   writeResult,
   type Write,
-} from "./commands.js";
+} from "../port/commands.js";
 import { dialerFor } from "./dialer.js";
-import { addAtEarlierRelease, knowsNoParts } from "./earlier-release.js";
-import { errorOf, KvorumError, UnreachableError, ValidationError } from "../errors.js";
+import { errorOf, KvorumError, ValidationError } from "../base/errors.js";
 import { firstRing } from "./first-ring.js";
 import { clusterThatMisses } from "./lone-seed.js";
 import type { Key } from "../base/key.js";
 import { createPrimitives, nodeText } from "../base/primitives.js";
-import { ReadResult } from "../results/read-result.js";
+import { ReadResult } from "../base/results/read-result.js";
 import type { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION } from "./router.js";
-import { changePageOf } from "../transports/change-page.js";
+import { changePageOf, workPageOf } from "../port/change-page.js";
 import type {
   ChangePage,
   ConflictQuery,
@@ -63,7 +63,8 @@ import type {
   RangePage,
   RangeQuery,
   Transport,
-} from "../transports/transport.js";
+  WorkPage,
+} from "../port/transport.js";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 import type {
   CallOptions,
@@ -73,14 +74,16 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "./request-options.js";
-import { pause } from "../waits/aborts.js";
-import { Deadline } from "../waits/deadline.js";
-import { now } from "../waits/time.js";
+} from "../port/request-options.js";
+import { pause } from "../base/waits/aborts.js";
+import { Deadline } from "../base/waits/deadline.js";
+import { now } from "../base/waits/time.js";
+import { ClientState } from "../port/client-state.js";
 
 const SIGNED_OUT_PAUSE_MS = 1_000;
 
 export class RawClient implements Transport {
+  readonly state = new ClientState();
   /**
    * The client's connections. It is public so that the modules in bulk/ can send requests that only some programs need.
    */
@@ -127,12 +130,12 @@ export class RawClient implements Transport {
    * simulator and the fake call this with sessions that have sockets of their own.
    */
   static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
-    const { signal, timeoutMs, tls } = options;
+    const { signal, timeoutMs } = options;
     const { dialer } = first;
     let session = first;
     try {
       signal?.throwIfAborted();
-      await firstRing(session, timeoutMs, signal, tls === undefined && !dialer.hasUrls ? dialer.seeds : []);
+      await firstRing(session, timeoutMs, signal);
       const other = await clusterThatMisses(session, options);
       if (other !== undefined) {
         await session.close();
@@ -237,6 +240,13 @@ export class RawClient implements Transport {
     }
   }
 
+  async subscription(request: SubscriptionRequest, options: CallOptions = {}): Promise<WorkPage> {
+    const message = { ...request, bucket: checked(request.bucket) };
+    const accept = (answer: Message): WorkPage | undefined =>
+      answer.kind === "subscription-said" ? workPageOf(nodeText, answer) : undefined;
+    return this.#askAnyone(message, accept, options);
+  }
+
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions = {}): Promise<KeyPage> {
     const { prefix, limit, cursor = "" } = query;
     return this.#askAnyone({ kind: "client-list", bucket: checked(bucket), prefix, limit, cursor }, keyPageOf, options);
@@ -251,16 +261,42 @@ export class RawClient implements Transport {
   }
 
   async range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
-    const { prefix = "", start = "", end, reverse = false, limit, r, cursor = "" } = query;
+    const { prefix = "", start = "", end, reverse = false, limit, r, cursor = "", isCount } = query;
     const { partition } = this.keyOf(bucket, { key, sort: "" }, options);
-    const message = { kind: "client-range", bucket, key, prefix, start, end, reverse, limit, r, cursor } as const;
+    const message = {
+      kind: "client-range",
+      bucket,
+      key,
+      prefix,
+      start,
+      end,
+      reverse,
+      limit,
+      r,
+      cursor,
+      isCount,
+    } as const;
     const accept = (answer: Message): RangePage | undefined =>
-      answer.kind === "client-range-said" ? rangePageOf(answer.items, answer.cursor || null) : undefined;
+      answer.kind === "client-range-said" ? rangePageOf(answer.items, answer.cursor || null) : countedPageOf(answer);
     return this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 
   async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
-    const { index, key, equal, prefix, start, end, digits, declared, reverse = false, limit, r, cursor = "" } = query;
+    const {
+      index,
+      key,
+      equal,
+      prefix,
+      start,
+      end,
+      digits,
+      declared,
+      reverse = false,
+      limit,
+      r,
+      cursor = "",
+      isCount,
+    } = query;
     const filter = JSON.stringify({ equal, prefix, start, end, digits, declared });
     const message = {
       kind: "client-find",
@@ -272,27 +308,12 @@ export class RawClient implements Transport {
       limit,
       r,
       cursor,
+      isCount,
     } as const;
     const partition = key === undefined ? ANY_PARTITION : this.keyOf(bucket, { key, sort: "" }, options).partition;
     const accept = (answer: Message): FindPage | undefined =>
-      answer.kind === "client-find-said" ? findPageOf(answer.items, answer.cursor || null) : undefined;
-    try {
-      return await this.session.ask({ message, partition, isRepeatable: true, accept }, options);
-    } catch (error) {
-      if (!(error instanceof UnreachableError) || !(await this.#isBeforeIndexes(bucket, options))) throw error;
-      const detail = `the bucket ${bucket} has no index ${index}; indexes need every member to run release 0.4 or later`;
-      throw new KvorumError("not-found", detail);
-    }
-  }
-
-  /**
-   * Whether the members run a release without indexes. Such a member closes the connection when it gets a find, which
-   * looks like a network failure. But it responds to a request for the bucket's settings, and those lack the field
-   * `indexes`.
-   */
-  async #isBeforeIndexes(bucket: string, options: CallOptions): Promise<boolean> {
-    const said = await this.#askAnyone({ kind: "client-bucket", bucket }, bucketSaidOf, options).catch(() => {});
-    return said !== undefined && moreOf(said).indexes === undefined;
+      answer.kind === "client-find-said" ? findPageOf(answer.items, answer.cursor || null) : countedPageOf(answer);
+    return await this.session.ask({ message, partition, isRepeatable: true, accept }, options);
   }
 
   async listConflicts(
@@ -316,24 +337,10 @@ export class RawClient implements Transport {
   async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketEditProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered, parts } = change;
-    const more = JSON.stringify({ merge, changes, indexes, consistency, ordered, parts });
+    const { n: _, r, w, conflicts, ttl, ...others } = change as BucketEdit & { readonly n?: unknown };
+    const more = JSON.stringify(others);
     const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, more } as const;
-    const answer = await this.#askAnyone(message, bucketSaidOf, options).catch((error: unknown) => {
-      if (parts === undefined || !(error instanceof KvorumError) || !knowsNoParts(error.message)) throw error;
-    });
-    if (answer === undefined) return addAtEarlierRelease(this, bucket, change, options);
-    const ignored =
-      consistency === "consistent" || ordered === true
-        ? "the bucket's kind"
-        : merge !== undefined || changes !== undefined
-          ? "merge and changes"
-          : indexes !== undefined
-            ? "indexes"
-            : undefined;
-    if (ignored === undefined || answer.more !== undefined) return bucketConfigOf(answer);
-    const detail = `a member of kvorum 0.1.0 has ignored ${ignored}, and applied only the other settings; upgrade all members`;
-    throw new ValidationError("bad-parameter", detail);
+    return bucketConfigOf(await this.#askAnyone(message, bucketSaidOf, options));
   }
 
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<BucketConfig> {
@@ -412,8 +419,7 @@ export class RawClient implements Transport {
       isRepeatable,
       accept: writeResultOf,
     };
-    const asked = this.session.ask(question, options);
-    return options.patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
+    return this.session.ask(question, options);
   }
 
   /**
@@ -465,15 +471,6 @@ function readResultOf(answer: Message): ReadResult | undefined {
   return answer.kind === "got" ? new ReadResult(nodeText, answer) : undefined;
 }
 
-/**
- * Rethrows the error of a patch, and explains `bad-context`. A patch has no context, so that error can only come from a
- * member whose release does not support patches.
- */
-function refusePatchOfEarlierRelease(error: unknown): never {
-  if (!(error instanceof ValidationError) || error.code !== "bad-context") throw error;
-  throw new ValidationError("bad-parameter", "patches need every member to run release 0.2 or later");
-}
-
 function writeResultOf(answer: Message): WriteResult | undefined {
   if (answer.kind !== "put-done") return undefined;
   return writeResult(answer);
@@ -513,4 +510,10 @@ function bucketConfigOf(said: ClientBucketSaid): BucketConfig {
   const { n, r, w, conflicts, ttl } = said;
   const { indexes, ...more } = moreOf(said);
   return { n, r, w, conflicts, ...(ttl !== undefined && { ttl }), ...more, ...(indexes && { indexes }) };
+}
+
+function countedPageOf(answer: Message): (RangePage & FindPage) | undefined {
+  return answer.kind === "client-counted"
+    ? { items: [], count: answer.count, cursor: answer.cursor || null }
+    : undefined;
 }

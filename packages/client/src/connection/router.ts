@@ -104,7 +104,7 @@ export class Router {
     let best: Member | undefined;
     for (const owner of this.#ownersOf(partition)) {
       if (!owner.ready) owner.prepare();
-      else if (!owner.refuses && !tried.includes(owner) && rankOf(owner) < (best ? rankOf(best) : Infinity))
+      else if (!owner.refuses && !tried.includes(owner) && (!best || slownessOf(owner) < slownessOf(best)))
         best = owner;
     }
     return best ?? this.choose(partition, tried);
@@ -161,6 +161,11 @@ export class Router {
 
 function rankOf({ promptness }: Member): number {
   return promptness.rank;
+}
+
+/** The rank of a slow member. One that is merely late keeps its roles, so the other owners would forward to it. */
+function slownessOf({ promptness }: Member): number {
+  return promptness.isSlow ? promptness.rank : 0;
 }
 
 function isBetterUrl(a: Member, b: Member | undefined): boolean {

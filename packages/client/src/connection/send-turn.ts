@@ -4,7 +4,7 @@
  * node with several connections needs a sixth less CPU than if it sends after each read.
  */
 import { nextTick, nextTurn } from "#platform";
-import { isPageEnding } from "../platform/page-end.js";
+import { isPageEnding } from "../base/platform/page-end.js";
 
 export class SendTurn {
   #before: (() => void)[] = [];

@@ -1,5 +1,5 @@
 /** Helpers that settle a call's promise when its caller aborts it, or when the first of two members responds. */
-import { onAbort } from "../waits/aborts.js";
+import { onAbort } from "../base/waits/aborts.js";
 
 /** The `resolve` and `reject` functions of a call's promise. */
 export interface Settle<T> {

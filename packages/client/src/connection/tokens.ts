@@ -2,10 +2,9 @@
  * The token that a client sends in its handshakes. If the program gave a token function, that is called for the first
  * token, and again when members reject the current one. All grants of one client must be for the same user.
  */
-import { fieldsOfPart, type Clock } from "@kvorum/core/client";
+import { fieldsOfPart, type Clock, isGrant, tokenIdOf, tokenIdOfGrantKey } from "@kvorum/core/client";
 import { nodeText } from "../base/primitives.js";
-import { tokenProblem } from "../buckets/option-check.js";
-import { reasonOf } from "../errors.js";
+import { reasonOf } from "../base/errors.js";
 
 /**
  * An access token or a grant, or a function that returns one. The function should return `""` if the user is signed
@@ -158,4 +157,13 @@ function claimsOf(grant: string): { readonly user: string | undefined; readonly 
   const { kid } = fieldsOfPart(nodeText, head);
   const { sub, allow, limits } = fieldsOfPart(nodeText, body);
   return { user: typeof sub === "string" ? sub : undefined, rights: JSON.stringify([kid, allow, limits]) };
+}
+
+export function tokenProblem(given: string): string | undefined {
+  const text = given.trim();
+  if (tokenIdOfGrantKey(text) !== undefined)
+    return "token is a grant key: keep it on your server, and give clients the result of signGrant";
+  return tokenIdOf(text) !== undefined || isGrant(text)
+    ? undefined
+    : "token must be a string that begins with kvorum_, or a grant";
 }

@@ -1,6 +1,6 @@
 /** The byte stream of a connection, carried by the binary messages of a WebSocket (docs/formats/frame.md). */
-import type { FrameSocket, SocketError } from "./frame-socket.js";
-import type { StandardWebSocket } from "../platform/types.js";
+import type { FrameSocket, SocketError } from "../base/platform/frame-socket.js";
+import type { StandardWebSocket } from "../base/platform/types.js";
 
 /** The largest WebSocket message that members accept. Longer data is split into pieces of this size. */
 export const PIECE_BYTES = 64 * 1024;

@@ -1,8 +1,8 @@
 /** The React hook for a document's editor, `documents.edit(key)`. */
 import { ValidationError } from "@kvorum/client";
-import { warnOfUnknown } from "../buckets/known-options.js";
-import type { Editor, EditorOptions } from "../documents/editor.js";
-import { closeGuarded, pageGuard } from "./page-guard.js";
+import { refuseUnknown } from "../options/known-options.js";
+import type { Editor, EditorOptions } from "../editing/editor.js";
+import { closeUnmounted } from "./unmount.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
 /** `kv.documents(name)`, or one of its collections, whose keys are sort keys. */
@@ -48,7 +48,7 @@ export function useEditor<T, K>(
   key: NoInfer<K> | null | undefined,
   options: UseEditorOptions<NoInfer<T>> = {},
 ): EditorState<T> {
-  warnOfUnknown("useEditor()", options, ["delay", "onUnsaved"]);
+  refuseUnknown("useEditor()", options, ["delay", "onUnsaved"]);
   const open = (each: EditorOptions): Editor<T> | undefined =>
     key === undefined || key === null ? undefined : documents?.edit(key, each);
   return useStore([...placeOf(documents), key], options, () => editorStore(open));
@@ -86,20 +86,14 @@ function editorStore<T>(
   return {
     loading,
     start(show, options) {
-      const guard = pageGuard();
       const onChange = (): void => {
         const { value, status, error, stored, isKept } = opened();
-        guard(!isKept);
         show({ ...loading, value, status, error, stored, isKept });
       };
       const editor = (current = open({ delay: options().delay, onChange }));
       if (editor === undefined) return () => {};
       return () =>
-        closeGuarded(
-          editor,
-          guard,
-          options().onUnsaved && ((error) => options().onUnsaved?.(error, editor.value as T)),
-        );
+        closeUnmounted(editor, options().onUnsaved && ((error) => options().onUnsaved?.(error, editor.value as T)));
     },
   };
 }

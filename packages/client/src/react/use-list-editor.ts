@@ -1,9 +1,9 @@
 /** The React hook for a collection's editor, `collection.editAll()`. */
 import { ValidationError } from "@kvorum/client";
-import { warnOfUnknown } from "../buckets/known-options.js";
-import type { EditorOptions } from "../documents/editor.js";
-import type { ListEditor, ListItem } from "../documents/list-editor.js";
-import { closeGuarded, pageGuard } from "./page-guard.js";
+import { refuseUnknown } from "../options/known-options.js";
+import type { EditorOptions } from "../editing/editor.js";
+import type { ListEditor, ListItem } from "../editing/list-editor.js";
+import { closeUnmounted } from "./unmount.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
 /** A collection of `kv.documents(name)`. */
@@ -43,7 +43,7 @@ export function useListEditor<T>(
   collection: ListEditorSource<T> | null | undefined,
   options: UseListEditorOptions<NoInfer<T>> = {},
 ): ListEditorState<T> {
-  warnOfUnknown("useListEditor()", options, ["delay", "onUnsaved"]);
+  refuseUnknown("useListEditor()", options, ["delay", "onUnsaved"]);
   return useStore(placeOf(collection), options, () => listStore(collection));
 }
 
@@ -77,17 +77,14 @@ function listStore<T>(
   return {
     loading,
     start(show, options) {
-      const guard = pageGuard();
       const onChange = (): void => {
         const { items, status, error, isKept } = opened();
-        guard(!isKept);
         show({ ...loading, items, status, error, isKept });
       };
       const list = (current = collection?.editAll({ delay: options().delay, onChange }));
       if (list === undefined) return () => {};
       const unsaved = (): ListItem<T>[] => list.items.filter(({ status }) => status === "unsaved");
-      return () =>
-        closeGuarded(list, guard, options().onUnsaved && ((error) => options().onUnsaved?.(error, unsaved())));
+      return () => closeUnmounted(list, options().onUnsaved && ((error) => options().onUnsaved?.(error, unsaved())));
     },
   };
 }

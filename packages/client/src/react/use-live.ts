@@ -1,8 +1,8 @@
 /** The React hook for live queries. */
 import { useInsertionEffect, useMemo, useRef } from "react";
-import { warnOfUnknown } from "../buckets/known-options.js";
-import type { LiveOptions, LiveSource } from "../buckets/live.js";
-import type { KvorumError } from "../errors.js";
+import { warnOfUnknown } from "../options/known-options.js";
+import type { LiveOptions, LiveSource } from "../calls/live.js";
+import type { KvorumError } from "../base/errors.js";
 import { placeOf, useStore } from "./use-store.js";
 
 export interface UseLiveOptions extends Omit<LiveOptions, "signal" | "also"> {

@@ -3,7 +3,7 @@
  * only while React is subscribed to it.
  */
 import { useInsertionEffect, useState, useSyncExternalStore } from "react";
-import { fingerprintOf } from "../buckets/fingerprint.js";
+import { fingerprintOf } from "../calls/fingerprint.js";
 
 /**
  * The source of a hook's state. Creating a store must have no side effects, because React discards some renders, and

@@ -73,7 +73,19 @@ async function ofArbitrary<T>(arbitrary: Arbitrary<T>, cases: number, seed: numb
     throw new Error("fast-check is not installed: install it, or give sample values", { cause });
   })) as typeof import("fast-check");
   const values = arbitrary as unknown as import("fast-check").Arbitrary<T>;
-  const holds = fc.property(fc.tuple(values, values, values), (triple) => judge(triple) === undefined);
-  const { counterexample, numRuns } = fc.check(holds, { numRuns: cases, seed });
-  return { tried: numRuns, broken: counterexample === null ? undefined : judge(counterexample[0]) };
+  let tried = 0;
+  // Shrinking goes on only from cases that fail, so the last of them is the smallest.
+  let broken: Error | undefined;
+  const holds = fc.property(fc.tuple(values, values, values), (triple) => {
+    if (broken === undefined) tried++;
+    const found = judge(triple);
+    broken = found ?? broken;
+    return found === undefined;
+  });
+  try {
+    await fc.assert(holds, { numRuns: cases, seed });
+  } catch (error) {
+    if (broken === undefined) throw error;
+  }
+  return { tried, broken };
 }

@@ -3,10 +3,10 @@
  * same value. If not, it reports a counter-example.
  */
 import { inFull } from "#platform";
-import { ConflictError } from "../errors.js";
-import type { Sibling } from "../results/read-result.js";
-import { same } from "../resolvers/canonical.js";
-import { newest, Undecided, type History, type Resolver } from "../resolvers/resolver.js";
+import { ConflictError } from "../base/errors.js";
+import type { Sibling } from "../base/results/read-result.js";
+import { same } from "../values/resolvers/canonical.js";
+import { newest, Undecided, type History, type Resolver } from "../values/resolvers/resolver.js";
 import { casesOf, type Arbitrary, type CheckOptions } from "./cases.js";
 
 export type { CheckOptions };

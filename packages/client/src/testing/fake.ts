@@ -1,23 +1,23 @@
 /**
  * A Kvorum in memory for the tests of programs: the real client and one real node without a disk. Tests can create conflicts and errors.
  */
-import type { Bucket } from "../buckets/bucket.js";
-import { msOf } from "../buckets/durations.js";
-import type { Resolved, Siblings } from "../buckets/found.js";
-import { taken } from "../buckets/known-options.js";
-import { checkOptions } from "../buckets/option-check.js";
-import type { ClientDefaults } from "../buckets/options.js";
+import type { Bucket } from "../handles/bucket.js";
+import { msOf } from "../base/durations.js";
+import type { Resolved, Siblings } from "../calls/found.js";
+import { taken } from "../options/known-options.js";
+import { checkOptions } from "../options/option-check.js";
+import type { ClientDefaults } from "../options/buckets.js";
 import { ClientSession } from "../connection/client-session.js";
 import { RawClient } from "../connection/raw-client.js";
-import { Documents } from "../documents/documents.js";
-import { ClosedError } from "../errors.js";
+import { Documents } from "../handles/documents.js";
+import { ClosedError } from "../base/errors.js";
 import type { Key } from "../base/key.js";
-import { clientOptionsOf, keepOnDevice, Kvorum, stackOver, type ConnectOptions } from "../kvorum.js";
-import type { AnyResolver } from "../resolvers/resolver.js";
-import type { Transport } from "../transports/transport.js";
-import { onAbort } from "../waits/aborts.js";
-import { keptAlive } from "../waits/keep-alive.js";
-import { isTimeFaked } from "../waits/time.js";
+import { clientOptionsOf, keepOnDevice, Kvorum, stackOver, type ConnectOptions } from "../handles/kvorum.js";
+import type { AnyResolver } from "../values/resolvers/resolver.js";
+import type { Transport } from "../port/transport.js";
+import { onAbort } from "../base/waits/aborts.js";
+import { keptAlive } from "../base/waits/keep-alive.js";
+import { isTimeFaked } from "../base/waits/time.js";
 import { FaultyTransport, type Fault } from "./faults.js";
 import type { FakeParts } from "./memory-node.js";
 

@@ -6,10 +6,17 @@ import {
   type KeyPage,
   type Operation,
   type Transacted,
+  type SubscriptionRequest,
   type WatchQuery,
 } from "@kvorum/core/client";
-import { warnOnce } from "../buckets/known-options.js";
-import { errorOf, TimeoutError, UnreachableError, type KvorumError, type KvorumErrorCode } from "../errors.js";
+import {
+  errorOf,
+  TimeoutError,
+  UnreachableError,
+  ValidationError,
+  type KvorumError,
+  type KvorumErrorCode,
+} from "../base/errors.js";
 import { itemKeyOf, type Key } from "../base/key.js";
 import type {
   CallOptions,
@@ -18,9 +25,9 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../connection/request-options.js";
-import type { ReadResult } from "../results/read-result.js";
-import { TransportAround } from "../transports/around.js";
+} from "../port/request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { TransportAround } from "../port/around.js";
 import type {
   ChangePage,
   ConflictQuery,
@@ -29,9 +36,10 @@ import type {
   FindQuery,
   KeyQuery,
   RangePage,
+  WorkPage,
   RangeQuery,
-} from "../transports/transport.js";
-import { pause } from "../waits/aborts.js";
+} from "../port/transport.js";
+import { pause } from "../base/waits/aborts.js";
 
 export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit" | "watch";
 
@@ -77,10 +85,9 @@ export class FaultyTransport extends TransportAround {
 
   inject(fault: Fault): void {
     const { operation } = fault;
-    // Warn of an unknown operation. It would match no request, so the test would pass without its failure ever
-    // happening.
+    // An unknown operation would match no request, so the test would pass without its failure ever happening.
     if (operation !== undefined && !OPERATIONS.includes(operation))
-      warnOnce(`injectFailure() ignores the operation ${operation}`, () => `; use one of ${OPERATIONS.join(", ")}`);
+      throw new ValidationError("bad-parameter", `operation is one of ${OPERATIONS.join(", ")}, not ${operation}`);
     if (fault.times !== 0) this.#faults.push({ fault, left: fault.times ?? 1 });
   }
 
@@ -110,6 +117,10 @@ export class FaultyTransport extends TransportAround {
 
   override watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
     return this.#run("watch", [query], options, () => this.inner.watch(query, options));
+  }
+
+  override subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage> {
+    return this.#run("watch", [{ bucket: request.bucket }], options, () => this.inner.subscription(request, options));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -18,7 +18,7 @@ import {
 import { hmacSha256 } from "#platform";
 import type { Dialer } from "../connection/dialer.js";
 import { FrameConnection } from "../connection/frame-connection.js";
-import type { FrameSocket } from "../connection/frame-socket.js";
+import type { FrameSocket } from "../base/platform/frame-socket.js";
 import { SendTurn } from "../connection/send-turn.js";
 import { SlabPool } from "../connection/slab-pool.js";
 

@@ -15,11 +15,12 @@ import {
 import { nextTurn } from "#platform";
 import type { Dialer } from "../connection/dialer.js";
 import { NodeTransport } from "../transports/node-transport.js";
-import { mergeText } from "../merging/text.js";
+import { mergeText } from "../values/merging/text.js";
 import { createPrimitives } from "../base/primitives.js";
 import { systemClock } from "../base/system-clock.js";
-import { isTimeFaked } from "../waits/time.js";
+import { isTimeFaked } from "../base/waits/time.js";
 import { accessOptions, addSigner, dialerOf } from "./memory-grants.js";
+import { schemaValidator } from "../values/json-schema/validator.js";
 
 const PARTITIONS = 64;
 
@@ -78,7 +79,7 @@ export async function memoryNode(
   readonly primitives: Primitives;
   readonly close: () => Promise<void>;
 }> {
-  const primitives = { ...(await createPrimitives()), mergeText };
+  const primitives = { ...(await createPrimitives()), mergeText, schemas: schemaValidator };
   const storage = new MemoryStorage(soon);
   const [node, starter] = await new Promise<[Node, Starter]>((resolve, reject) => {
     const starting: Starter = new Starter({

@@ -1,5 +1,5 @@
 /** Creates siblings from values, with the dots and clocks that a cluster would give them. */
-import type { Sibling } from "../results/read-result.js";
+import type { Sibling } from "../base/results/read-result.js";
 
 const WRITTEN_MS = Date.UTC(2026, 0, 1);
 /**

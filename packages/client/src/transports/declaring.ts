@@ -3,15 +3,27 @@
  * request waits until the bucket has those that it needs. They are added again if the bucket was deleted and is then
  * reused (I1200, I1203).
  */
-import { indexText } from "@kvorum/core/client";
-import type { Declaration, Need } from "../buckets/declaration.js";
-import { KvorumError } from "../errors.js";
+import {
+  applyPatch,
+  indexText,
+  parseJson,
+  parsePatch,
+  showDocument,
+  type Json,
+  type PatchType,
+} from "@kvorum/core/client";
+import { textOf } from "../base/primitives.js";
+import { differAt } from "./disputed-rules.js";
+import { MERGING } from "../values/merging/conflicted.js";
+import { NO_RULES } from "../values/merging/rules.js";
+import type { Declaration, Need } from "./declaration.js";
+import { KvorumError, ValidationError } from "../base/errors.js";
 import type { Key } from "../base/key.js";
-import type { ReadResult } from "../results/read-result.js";
-import type { CallOptions, GetOptions } from "../connection/request-options.js";
-import { now } from "../waits/time.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import type { CallOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
+import { now } from "../base/waits/time.js";
 import { PreparingTransport } from "./preparing.js";
-import type { FindPage, FindQuery, Transport } from "./transport.js";
+import type { FindPage, FindQuery, Transport } from "../port/transport.js";
 
 /**
  * If the merge rules of a deleted bucket could not be added again, as during a network partition, the client makes no
@@ -37,9 +49,42 @@ export class DeclaringTransport extends PreparingTransport {
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const send = (each: GetOptions): Promise<ReadResult> => this.inner.get(bucket, key, each);
     if (options.lostForMs === undefined) return this.run("read", bucket, options, send);
-    return this.run("write", bucket, options, send).then(async (read) =>
-      read.merging.merge === undefined && (await this.#restore("write", options)) ? send(options) : read,
+    return this.run("write", bucket, options, send).then(async (read) => {
+      this.declaration.see(read.merging);
+      return read.merging.merge === undefined && (await this.#restore("write", options)) ? send(options) : read;
+    });
+  }
+
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    return this.run("write", bucket, options, (each) =>
+      this.declaration.disputes.length === 0
+        ? this.inner.put(bucket, key, value, each)
+        : this.#putUnlessDisputed(bucket, key, value, each),
     );
+  }
+
+  /**
+   * Sends a write, unless it changes a path for which the bucket has another rule than the program declares (I1737).
+   * The key is read first, to see what the write changes, and whether the bucket still has that rule.
+   */
+  async #putUnlessDisputed(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    const { document, patch, touch, contentType, signal, sloppy } = options;
+    // These writes change no value, or choose one that a person has seen.
+    if (touch !== undefined || value.length === 0 || document?.action === "decide")
+      return this.inner.put(bucket, key, value, options);
+    const deadline = this.deadlineOf(options);
+    const reading = { signal, sloppy, r: (document ?? patch)?.r, timeoutMs: deadline.left("read"), isNextStep: true };
+    const { versions, merging } = await this.inner.get(bucket, key, reading);
+    this.declaration.see(merging);
+    const shown = versions.length === 0 ? undefined : showDocument(versions, merging.merge ?? NO_RULES, MERGING);
+    const before = jsonIn(shown?.bytes ?? document?.initial);
+    const isPatch = patch !== undefined || document?.action === "patch";
+    const after = isPatch ? patched(before, contentType as PatchType, value) : jsonIn(value);
+    const dispute = this.declaration.disputes.find(({ path }) => differAt(path, before, after));
+    if (dispute === undefined)
+      return this.inner.put(bucket, key, value, { ...options, timeoutMs: deadline.left("read") });
+    const remedy = `declare what the bucket has, or change the bucket with configure() or ${dispute.command}`;
+    throw new ValidationError("bad-parameter", `${dispute.text}, so this change was not written: ${remedy}`);
   }
 
   /**
@@ -70,6 +115,7 @@ export class DeclaringTransport extends PreparingTransport {
     return send(options).then(
       (result) => {
         const { after } = result as { readonly after?: ReadResult };
+        if (after !== undefined) this.declaration.see(after.merging);
         if (after === undefined || after.merging.merge !== undefined) return result;
         return this.#restore(need, options).then(() => result);
       },
@@ -100,4 +146,18 @@ export class DeclaringTransport extends PreparingTransport {
       return false;
     }
   }
+}
+
+/** A value that is not JSON counts as one string, to which only a rule for the whole value applies. */
+function jsonIn(bytes: Uint8Array | undefined): Json | undefined {
+  if (bytes === undefined) return undefined;
+  const parsed = parseJson(textOf(bytes));
+  return parsed.ok ? parsed.value : textOf(bytes);
+}
+
+/** Returns `value` unchanged if the patch does not fit it. The member then reports why. */
+function patched(value: Json | undefined, type: PatchType, bytes: Uint8Array): Json | undefined {
+  const parsed = parsePatch(type, textOf(bytes));
+  const result = parsed.ok ? applyPatch(value, parsed.patch) : parsed;
+  return result.ok ? result.value : value;
 }

@@ -18,6 +18,8 @@ import {
   type Primitives,
   type Requester,
   type ClientWatched,
+  type SubscriptionRequest,
+  type SubscriptionSaid,
   type WatchQuery,
   Hangup,
   sharedLimits,
@@ -35,8 +37,8 @@ import {
   rangePageOf,
   tooLarge,
   writeResult,
-} from "../connection/commands.js";
-import { ClosedError, errorOf, ValidationError } from "../errors.js";
+} from "../port/commands.js";
+import { ClosedError, errorOf, ValidationError } from "../base/errors.js";
 import type { Key } from "../base/key.js";
 import { mayWrite, type RequestKind } from "../connection/may-write.js";
 import { NodeEndedError } from "../base/retryable.js";
@@ -48,12 +50,12 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../connection/request-options.js";
-import { ReadResult } from "../results/read-result.js";
-import { onAbort } from "../waits/aborts.js";
-import { Deadline } from "../waits/deadline.js";
-import { KeepAlive, keptAlive } from "../waits/keep-alive.js";
-import { changePageOf } from "./change-page.js";
+} from "../port/request-options.js";
+import { ReadResult } from "../base/results/read-result.js";
+import { onAbort } from "../base/waits/aborts.js";
+import { Deadline } from "../base/waits/deadline.js";
+import { KeepAlive, keptAlive } from "../base/waits/keep-alive.js";
+import { changePageOf, workPageOf } from "../port/change-page.js";
 import type {
   ChangePage,
   ConflictQuery,
@@ -64,7 +66,9 @@ import type {
   RangePage,
   RangeQuery,
   Transport,
-} from "./transport.js";
+  WorkPage,
+} from "../port/transport.js";
+import { ClientState } from "../port/client-state.js";
 
 /** The functions of an embedded node that a transport uses. */
 export type EmbeddedApi = Pick<
@@ -85,7 +89,7 @@ export type EmbeddedApi = Pick<
   | "readBucketConfig"
   | "setBucketConfig"
   | "deleteBucket"
->;
+> & { readonly subscriptions: Pick<NodeApi["subscriptions"], "serve"> };
 
 export interface NodeTransportOptions {
   readonly api: EmbeddedApi;
@@ -101,6 +105,7 @@ export interface NodeTransportOptions {
 }
 
 export class NodeTransport implements Transport {
+  readonly state = new ClientState();
   readonly defaultTimeoutMs: number = sharedLimits.requestTimeoutMs;
   readonly #options: NodeTransportOptions;
   /**
@@ -184,6 +189,12 @@ export class NodeTransport implements Transport {
       this.#hangups.delete(hangup);
       hangup.happen();
     }
+  }
+
+  async subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage> {
+    const { api, primitives } = this.#options;
+    const said = await this.#ask<SubscriptionSaid>(options, (_, reply) => api.subscriptions.serve(request, reply));
+    return workPageOf(primitives.text, said);
   }
 
   async listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

@@ -4,12 +4,12 @@
  */
 import { bucketCommand } from "@kvorum/core/client";
 import { warn } from "#platform";
-import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
-import { KvorumError } from "../errors.js";
-import type { CallOptions } from "../connection/request-options.js";
-import type { Deadline } from "../waits/deadline.js";
+import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "./kinds.js";
+import { KvorumError } from "../base/errors.js";
+import type { CallOptions } from "../port/request-options.js";
+import type { Deadline } from "../base/waits/deadline.js";
 import { PreparingTransport } from "./preparing.js";
-import type { Transport } from "./transport.js";
+import type { Transport } from "../port/transport.js";
 
 export class OrderedKinds extends BucketKinds {
   protected readonly kind = "ordered";

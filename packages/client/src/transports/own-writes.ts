@@ -5,13 +5,12 @@
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { nameOf, shownKey, type Key } from "../base/key.js";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
-import type { ReadResult } from "../results/read-result.js";
-import { TransportAround } from "./around.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { TransportAround } from "../port/around.js";
 import { LastReads } from "./last-reads.js";
-import { Recent } from "./recent.js";
-import type { Transport } from "./transport.js";
-import { warnIfYjsKey } from "./yjs-buckets.js";
+import { Recent } from "../base/recent.js";
+import type { Transport } from "../port/transport.js";
 
 interface OwnWrite {
   readonly context: Uint8Array;
@@ -69,7 +68,7 @@ export class OwnWritesTransport extends TransportAround {
     if (options.consistent === true) return this.inner.delete(bucket, key, options);
     const name = nameOf(bucket, key);
     this.#read?.delete(bucket, key);
-    warnIfYjsKey(this.closed, bucket, key);
+    this.state.yjsBuckets.warnOfDelete(bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 

@@ -4,14 +4,14 @@
  * a long list do not time out while they wait.
  */
 import { sharedLimits } from "@kvorum/core/client";
-import { KvorumError } from "../errors.js";
+import { KvorumError } from "../base/errors.js";
 import type { Key } from "../base/key.js";
 import { isPassing } from "../base/retryable.js";
-import type { ReadResult } from "../results/read-result.js";
-import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../connection/request-options.js";
-import { WriteWindow } from "../waits/write-window.js";
-import { TransportAround } from "./around.js";
-import type { Transport } from "./transport.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../port/request-options.js";
+import { WriteWindow } from "../base/waits/write-window.js";
+import { TransportAround } from "../port/around.js";
+import type { Transport } from "../port/transport.js";
 
 /**
  * The number of parallel reads until the first response shows how large the values are. It is small, because each value

@@ -2,13 +2,22 @@
  * The base class of transports that may delay a request until some preparation is done, such as giving the bucket the
  * settings that the program has opened it with.
  */
-import type { KeyPage, WatchQuery } from "@kvorum/core/client";
+import type { KeyPage, SubscriptionRequest, WatchQuery } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
-import type { ReadResult } from "../results/read-result.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
-import { Deadline } from "../waits/deadline.js";
-import { TransportAround } from "./around.js";
-import type { ChangePage, EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
+import { Deadline } from "../base/waits/deadline.js";
+import { TransportAround } from "../port/around.js";
+import type {
+  ChangePage,
+  EntryPage,
+  FindPage,
+  FindQuery,
+  KeyQuery,
+  RangePage,
+  RangeQuery,
+  WorkPage,
+} from "../port/transport.js";
 
 export abstract class PreparingTransport extends TransportAround {
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
@@ -25,6 +34,10 @@ export abstract class PreparingTransport extends TransportAround {
 
   override watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
     return this.run("read", query.bucket, options, (each) => this.inner.watch(query, each));
+  }
+
+  override subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage> {
+    return this.run("read", request.bucket, options, (each) => this.inner.subscription(request, each));
   }
 
   override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {

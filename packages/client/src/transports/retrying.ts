@@ -6,7 +6,7 @@
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../connection/client-session.js";
-import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
+import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../base/errors.js";
 import type { Key } from "../base/key.js";
 import { isPassing } from "../base/retryable.js";
 import type {
@@ -16,12 +16,12 @@ import type {
   PutOptions,
   TransactOptions,
   WriteResult,
-} from "../connection/request-options.js";
-import type { ReadResult } from "../results/read-result.js";
-import { pause } from "../waits/aborts.js";
-import { CallWindow } from "../waits/call-window.js";
-import { now } from "../waits/time.js";
-import { TransportAround } from "./around.js";
+} from "../port/request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { pause } from "../base/waits/aborts.js";
+import { CallWindow } from "../base/waits/call-window.js";
+import { now } from "../base/waits/time.js";
+import { TransportAround } from "../port/around.js";
 import { operationIds } from "./operation-ids.js";
 import type {
   ConflictQuery,
@@ -32,7 +32,7 @@ import type {
   RangePage,
   RangeQuery,
   Transport,
-} from "./transport.js";
+} from "../port/transport.js";
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;

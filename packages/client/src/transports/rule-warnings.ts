@@ -6,12 +6,12 @@ import { RuleCheck, type BucketConfig, type BucketEdit, type MergeSettings } fro
 import { realTime, warn } from "#platform";
 import type { Key } from "../base/key.js";
 import { nodeText } from "../base/primitives.js";
-import { JSON_TYPE } from "../codecs/json-codec.js";
-import type { CallOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
-import { joinedRules, NO_RULES } from "../merging/rules.js";
-import type { ReadResult } from "../results/read-result.js";
-import { TransportAround } from "./around.js";
-import { Recent } from "./recent.js";
+import { JSON_TYPE } from "../values/codecs/json-codec.js";
+import type { CallOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
+import { joinedRules, NO_RULES } from "../values/merging/rules.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { TransportAround } from "../port/around.js";
+import { Recent } from "../base/recent.js";
 
 const BUCKETS_MAX = 2_000;
 

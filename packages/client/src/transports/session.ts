@@ -5,15 +5,15 @@
  * timeout.
  */
 import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core/client";
-import { KvorumError } from "../errors.js";
+import { KvorumError } from "../base/errors.js";
 import { nameOf, shownKey, type Key } from "../base/key.js";
 import { nodeText } from "../base/primitives.js";
-import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
-import type { ReadResult } from "../results/read-result.js";
-import { pause } from "../waits/aborts.js";
-import { now } from "../waits/time.js";
-import { TransportAround } from "./around.js";
-import type { Transport } from "./transport.js";
+import type { DeleteOptions, GetOptions, PutOptions, WriteResult } from "../port/request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { pause } from "../base/waits/aborts.js";
+import { now } from "../base/waits/time.js";
+import { TransportAround } from "../port/around.js";
+import type { Transport } from "../port/transport.js";
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 250;

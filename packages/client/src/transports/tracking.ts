@@ -1,11 +1,11 @@
 /** Reports the reads that the function of a live query makes (waits/read-tracking.ts). */
 import { isWrite, type KeyPage, type Operation, type Transacted } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
-import type { CallOptions, GetOptions, TransactOptions } from "../connection/request-options.js";
-import type { ReadResult } from "../results/read-result.js";
-import { isTracking, tracked } from "../waits/read-tracking.js";
-import { TransportAround } from "./around.js";
-import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
+import type { CallOptions, GetOptions, TransactOptions } from "../port/request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { isTracking, tracked } from "../base/waits/read-tracking.js";
+import { TransportAround } from "../port/around.js";
+import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "../port/transport.js";
 
 export class TrackingTransport extends TransportAround {
   /**

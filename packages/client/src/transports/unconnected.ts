@@ -4,7 +4,7 @@
  */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import type { RawClient } from "../connection/raw-client.js";
-import type { CallOptions, TransactOptions } from "../connection/request-options.js";
+import type { CallOptions, TransactOptions } from "../port/request-options.js";
 import { PreparingTransport } from "./preparing.js";
 
 export class UnconnectedTransport extends PreparingTransport {

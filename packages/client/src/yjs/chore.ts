@@ -1,7 +1,7 @@
 /** A background job that runs on request, one run at a time, and is retried until it succeeds. */
 import { KvorumError } from "@kvorum/client";
 import { isPassing } from "../base/retryable.js";
-import { wakeAfter } from "../waits/time.js";
+import { wakeAfter } from "../base/waits/time.js";
 
 const RETRY_FIRST_MS = 500;
 

@@ -3,6 +3,7 @@
 import { KvorumError, type Kvorum } from "@kvorum/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
+import { pageGuard } from "../base/platform/page-guard.js";
 import { markRaw } from "../base/reactivity.js";
 import { Chore, codeOf, isOverShare, isTemporary } from "./chore.js";
 import { emitSyncOn, Events, type ProviderEvents, type ProviderStatus } from "./events.js";
@@ -20,6 +21,11 @@ export interface ProviderOptions {
   readonly connect?: boolean | undefined;
   /** With `true`, the provider writes nothing: neither changes nor the user's cursor. */
   readonly readOnly?: boolean | undefined;
+  /**
+   * The browser asks the user before leaving a page whose changes are not stored in the cluster. Pass `false` if your
+   * page keeps them on the device, and asks by itself until they are there.
+   */
+  readonly askBeforeLeaving?: boolean | undefined;
 }
 
 type ChoreName = "follow" | "publish" | "compact";
@@ -61,6 +67,7 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #events = new Events();
   readonly #waiters = new Waiters();
   readonly #leaveClient: (() => void) | undefined;
+  readonly #guardPage: ((isAtRisk: boolean) => void) | undefined;
   #connection: AbortController | undefined;
   #status: ProviderStatus = "disconnected";
   #isSynced = false;
@@ -77,6 +84,7 @@ export class KvorumProvider implements AsyncDisposable {
     checkDoc(doc);
     this.doc = doc;
     this.#isReadOnly = Boolean(options.readOnly);
+    this.#guardPage = options.askBeforeLeaving === false ? undefined : pageGuard();
     const report = (error: Error): void => this.#events.emit("error", error);
     this.#stored = new StoredDoc(kv, bucket, key, report);
     this.#ownsAwareness = options.awareness === undefined;
@@ -373,6 +381,7 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   #onSaverChange(): void {
+    this.#guardPage?.(this.#saver.isOwing && !this.#ended.signal.aborted);
     if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
     const { aborted, reason } = this.#stopped.signal;
     if (aborted && !this.#saver.isOwing) this.#end(reason as Error);
@@ -409,6 +418,7 @@ export class KvorumProvider implements AsyncDisposable {
   #end(reason: Error): void {
     this.#ended.abort(reason);
     this.#leaveClient?.();
+    this.#guardPage?.(false);
     this.#stop(reason);
     this.#saver.waiters.settle(reason);
   }

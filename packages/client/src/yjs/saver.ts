@@ -8,7 +8,7 @@
  */
 import { KvorumError } from "@kvorum/client";
 import * as Y from "yjs";
-import { wakeAfter } from "../waits/time.js";
+import { wakeAfter } from "../base/waits/time.js";
 import { Chore, codeOf } from "./chore.js";
 import { warnOf } from "./events.js";
 import type { Entries, Item } from "./items.js";

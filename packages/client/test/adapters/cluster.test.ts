@@ -10,6 +10,7 @@ import { kvorumDriver } from "@kvorum/client/unstorage";
 import { Keyv } from "keyv";
 import { createStorage } from "unstorage";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { Kvorum } from "../../src/handles/kvorum.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { linked } from "../linked.js";
 import { collect, fake } from "../typed/support.js";
@@ -156,6 +157,22 @@ test.each([false, true])(
     expect(await get("s")).toBeNull();
   },
 );
+
+test("express-session: a logout wins over a concurrent save of another process", async () => {
+  const between: (() => unknown)[] = [];
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const get = node.get.bind(node);
+  node.get = (...given) => get(...given).finally(() => between.pop()?.());
+  const [own, other] = [1, 2].map(() => new KvorumStore({ client: Kvorum.over(node, { timeout: 60_000 }) }));
+  const [read, set] = callsOf(own);
+  await set("s", { cookie: {}, user: "ann" });
+  between.push(() => promisify(other.destroy.bind(other))("s"));
+  await set("s", { cookie: {}, user: "ann", views: 2 });
+  expect([between, await read("s")]).toEqual([[], null]);
+  await set("s", { cookie: {}, user: "bob" });
+  expect(await read("s")).toMatchObject({ user: "bob" });
+});
 
 test("express-session: a missing file does not look like a missing session", async () => {
   const client = Promise.reject(Object.assign(new Error("no ca.pem"), { code: "ENOENT" }));

@@ -11,7 +11,7 @@ import { createStorage, prefixStorage, restoreSnapshot, snapshot } from "unstora
 import memoryDriver from "unstorage/drivers/memory";
 import { expect, onTestFinished, test, type TestContext } from "vitest";
 import { count } from "../../../core/test/counts.js";
-import { Kvorum } from "../../src/kvorum.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
 import { systemClock } from "../../src/base/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { collect } from "../typed/support.js";

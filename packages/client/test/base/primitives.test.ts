@@ -3,7 +3,7 @@
  * SHA-256.
  */
 import { createHash, randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import xxhash from "xxhash-wasm";
 import { createPrimitives } from "../../src/base/primitives.js";
@@ -20,8 +20,8 @@ describe("UTF-8", () => {
     fc.constantFrom("\ufeff", "\ud800", "a\udc00b", "😀", ""),
   );
 
-  test("is encoded as by TextEncoder, at the given offset and nowhere else", () => {
-    fc.assert(
+  test("is encoded as by TextEncoder, at the given offset and nowhere else", async () => {
+    await fc.assert(
       fc.property(anyText, fc.nat(20), (value, offset) => {
         const target = new Uint8Array(offset + value.length * 3 + 4).fill(0xee);
         const size = text.encodeInto(value, target, offset);
@@ -32,8 +32,8 @@ describe("UTF-8", () => {
     );
   });
 
-  test("is decoded as by TextDecoder, including a byte order mark", () => {
-    fc.assert(
+  test("is decoded as by TextDecoder, including a byte order mark", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(10), (bytes, start) => {
         const source = Uint8Array.of(...new Uint8Array(start), ...bytes, 0x41);
         expect(text.decode(source, start, start + bytes.length)).toBe(decoder.decode(bytes));
@@ -67,8 +67,8 @@ describe("the hashes", () => {
     expect(grow).not.toHaveBeenCalled();
   });
 
-  test("the keyed hash is the first 16 bytes of SHA-256 over key, bytes and key, in a new array", () => {
-    fc.assert(
+  test("the keyed hash is the first 16 bytes of SHA-256 over key, bytes and key, in a new array", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLength: 500 }), (key, bytes) => {
         const expected = createHash("sha256").update(key).update(bytes).update(key).digest().subarray(0, 16);
         const hash = primitives.keyedHash(key, bytes);

@@ -1,8 +1,8 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { diff3Merge } from "node-diff3";
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
-import { mergeText, textHunks } from "../../src/merging/text.js";
+import { mergeText, textHunks } from "../../src/values/merging/text.js";
 
 const numbered = (length: number): string[] => Array.from({ length }, (_, at) => `line ${at}\n`);
 
@@ -22,7 +22,7 @@ describe("merging texts by lines", () => {
     expect(mergeText("", ["a", "b"])).toBeUndefined();
   });
 
-  it("gives what the library's diff3 gives for two sides", () => {
+  it("gives what the library's diff3 gives for two sides", async () => {
     const base = numbered(12);
     const edits = fc.array(fc.tuple(fc.nat(12), fc.nat(2), fc.subarray(["x\n", "y\n"])), { maxLength: 3 });
     const side = edits.map((all) => all.reduce((lines, [at, cut, added]) => lines.toSpliced(at, cut, ...added), base));
@@ -31,17 +31,17 @@ describe("merging texts by lines", () => {
       if (blocks.some(({ conflict }) => conflict)) return;
       expect(mergeText(base.join(""), [a.join(""), b.join("")])).toBe(blocks.flatMap(({ ok }) => ok).join(""));
     });
-    fc.assert(agrees, { numRuns: count(300, 20_000) });
+    await fc.assert(agrees, { numRuns: count(300, 20_000) });
   });
 
-  it("loses no line of any text in its hunks", () => {
+  it("loses no line of any text in its hunks", async () => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "\n") });
     const isWhole = fc.property(text, fc.array(text, { minLength: 1, maxLength: 3 }), (ancestor, texts) => {
       const hunks = textHunks(ancestor, texts);
       expect(hunks.map((hunk) => hunk.ancestor).join("")).toBe(ancestor);
       expect(texts.map((_, at) => hunks.map((hunk) => hunk.texts[at]).join(""))).toEqual(texts);
     });
-    fc.assert(isWhole, { numRuns: count(300, 20_000) });
+    await fc.assert(isWhole, { numRuns: count(300, 20_000) });
   });
 
   it("merges long texts in which every second line is empty", () => {

@@ -2,8 +2,8 @@
 import { keyIdOf, type ClientPuts, type Message, type PutResult } from "@kvorum/core";
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../../core/test/primitives.js";
-import { OverloadedError, UnreachableError } from "../../src/errors.js";
-import { PutBatches } from "../../src/bulk/put-batches.js";
+import { OverloadedError, UnreachableError } from "../../src/base/errors.js";
+import { PutBatches } from "../../src/transports/put-batches.js";
 import type { RawClient } from "../../src/connection/raw-client.js";
 import type { RetryingTransport } from "../../src/transports/retrying.js";
 

@@ -1,6 +1,6 @@
 /** A client with too many calls lets them wait as long as their time allows. */
 import { beforeEach, expect, test, vi } from "vitest";
-import { CallWindow } from "../../src/waits/call-window.js";
+import { CallWindow } from "../../src/base/waits/call-window.js";
 import { takeForReal } from "../fake-time.js";
 import { rejection } from "../rejection.js";
 

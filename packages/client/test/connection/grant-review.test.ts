@@ -113,14 +113,3 @@ test("I1285: another user's grant is not taken at a renewal, and the first user'
   server.user = "ada";
   expect((await raw.get("b", "sale")).siblings).toEqual([]);
 });
-
-test("I1281: a grant with limits has a list, which release 0.4 refuses; a short one without has none", async () => {
-  const allow = [{ bucket: "b", key: "own", rights: ["read"] }] as const;
-  const limits = { valueBytes: 1_000 };
-  const claimsOf = async (more: object) => {
-    const [, body = ""] = (await signGrant(grantKey, { user: "ada", ttl: 900, allow, ...more })).split(".");
-    return JSON.parse(Buffer.from(body, "base64url").toString());
-  };
-  expect(await claimsOf({ limits })).toMatchObject({ allow: [{ buckets: ["b"], key: "own" }], limits });
-  expect((await claimsOf({})).allow).toEqual(allow);
-});

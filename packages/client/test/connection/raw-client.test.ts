@@ -14,7 +14,9 @@ describe("connecting", () => {
     const client = await connected([node as FakeNode], { name: "shop" });
     expect(client.ring.partitions).toBe(64);
     expect(client.ring.members).toEqual([node?.address]);
-    expect(node?.greeted).toEqual([{ kind: "hello", role: "client", name: "shop", instance: 0, process: 6 }]);
+    expect(node?.greeted).toEqual([
+      { kind: "hello", role: "client", name: "shop", instance: 0, process: 7, protocol: 7 },
+    ]);
   });
 
   test("tries the next seed if one is down", async () => {

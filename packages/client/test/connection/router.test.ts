@@ -38,7 +38,7 @@ async function connectedToThree(): Promise<{
 test("all requests for a key go to its first owner", async () => {
   const { client, asked } = await connectedToThree();
   await Promise.all(Array.from({ length: 16 }, () => client.get("b", "k")));
-  expect(asked.toSorted()).toEqual([0, 0, 16]);
+  expect(asked.toSorted((a, b) => a - b)).toEqual([0, 0, 16]);
 });
 
 test("a busy client fills the same owners first, and further ones when those are full", async () => {

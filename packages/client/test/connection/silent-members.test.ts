@@ -86,24 +86,21 @@ test("requests with one affinity go to one member, also while that is the busies
 });
 
 const ofDocument = { document: { action: "put" } } as const;
-const refusal = (code: "overloaded" | "quorum-not-met" | "bad-context") =>
+const refusal = (code: "overloaded" | "quorum-not-met") =>
   ({ kind: "failed", failure: { code, detail: "no", effect: "none" } }) as const;
 
-test.each(["quorum-not-met", "bad-context"] as const)(
-  "I634: after %s, documents stay with the next owner",
-  async (code) => {
-    const { clock, nodes, inbox, client } = await members(2);
-    for (const isFirst of [true, false]) {
-      const called = client.put("b", "k", bytes(1), ofDocument);
-      if (isFirst) (await inbox.take("put")).reply(refusal(code));
-      const asked = await inbox.take("put");
-      expect(asked.node).toBe(nodes[1]);
-      asked.reply(putDone());
-      await called;
-      clock.advance(300);
-    }
-  },
-);
+test("I634: after a failure, documents stay with the next owner", async () => {
+  const { clock, nodes, inbox, client } = await members(2);
+  for (const isFirst of [true, false]) {
+    const called = client.put("b", "k", bytes(1), ofDocument);
+    if (isFirst) (await inbox.take("put")).reply(refusal("quorum-not-met"));
+    const asked = await inbox.take("put");
+    expect(asked.node).toBe(nodes[1]);
+    asked.reply(putDone());
+    await called;
+    clock.advance(300);
+  }
+});
 
 test("a document waits for a busy owner, and does not return to one that is cut off", async () => {
   const { clock, nodes, inbox, client } = await members(2);
@@ -115,11 +112,4 @@ test("a document waits for a busy owner, and does not return to one that is cut 
     asked.reply(answer);
   }
   await called;
-});
-
-test("a write of a document names the member of 0.2 that has refused it", async () => {
-  const { first, inbox, client } = await members(1);
-  const called = client.put("b", "k", bytes(1), ofDocument);
-  (await inbox.take("put")).reply(refusal("bad-context"));
-  await expect(called).rejects.toThrow(`a release later than 0.2: upgrade ${first.address}`);
 });

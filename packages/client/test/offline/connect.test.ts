@@ -1,5 +1,7 @@
 /** The option `offline` where a program connects, and the store on files. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -45,7 +47,7 @@ test.each([
   expect(String(await rejection(connect("127.0.0.1:1", { offline: offline as never })))).toContain(text);
 });
 
-test("I1646: a store on files keeps a user's changes, and refuses another user's grant", async () => {
+test("I1772: a store on files keeps a user's changes, and shows them to no other user", async () => {
   const cluster = await fake();
   const offline = fileStore(directory());
   const grantOf = (user: string) =>
@@ -61,29 +63,53 @@ test("I1646: a store on files keeps a user's changes, and refuses another user's
   editor.set({ text: "kept" });
   await ada.close();
 
-  const refusal = await rejection(cluster.connect({ token: await grantOf("bob"), offline }));
-  expect(refusal).toMatchObject({ code: "unauthorized", message: expect.stringContaining('"ada"') });
+  const bobs = await grantOf("bob");
+  for (const token of [bobs, async () => bobs]) {
+    const bob = await cluster.connect({ token, offline, timeout: 100 });
+    bob.injectFailure({ how: "lost-request", times: Infinity });
+    const other = bob.documents<{ text: string }>("notes").edit("k");
+    await until(() => expect(other.error).toBeDefined());
+    expect([other.value, await bob.offline.unsaved()]).toEqual([undefined, 0]);
+    await bob.close();
+  }
+  expect(await cluster.documents("notes").get("k")).toBeUndefined();
   (await cluster.connect({ token: await grantOf("ada"), offline })).documents("notes");
   await until(async () => expect((await cluster.documents("notes").get("k"))?.value).toEqual({ text: "kept" }));
 });
 
-test("a store on files fails while another process uses its directory, and clears what a dead one has left", async () => {
+test("I1780: a store on files touches only its own files", async () => {
   const path = directory();
-  const store = fileStore(path);
-  await store.put("kvorum/a", Uint8Array.of(1));
-  const copy = directory();
-  await fileStore(copy).keys("");
-  await (fileStore(copy) as never as Record<symbol, () => Promise<void>>)[Symbol.for("kvorum.offline.release")]!();
-  writeFileSync(join(copy, `process-${process.ppid}`), "");
-  await expect(fileStore(copy).get("kvorum/a")).rejects.toThrow("another process uses");
-  rmSync(join(copy, `process-${process.ppid}`));
-  for (const name of [`process-${2 ** 30}`, "kvorum_a.0.partial"]) writeFileSync(join(copy, name), "");
-  expect([await fileStore(copy).keys(""), readdirSync(copy)]).toEqual([[], [`process-${process.pid}`]]);
-  expect([await store.keys("kvorum/"), [...(await store.get("kvorum/a"))!]]).toEqual([["kvorum/a"], [1]]);
+  mkdirSync(path);
+  const others = ["kvorum.json", "process-4711", "process-orders.mjs", "video.mp4.partial"];
+  for (const name of [...others, "kvorum_a.0.partial"]) writeFileSync(join(path, name), "");
+  const kv = await connect(`127.0.0.1:${await deadPort()}`, { offline: fileStore(path) });
+  expect(await fileStore(path).keys("")).toEqual([]);
+  await kv.offline.erase();
+  await kv.close();
+  expect(readdirSync(path)).toEqual(others);
 });
+
+test("I1780: a store on files fails while another process uses its directory, and opens once that is killed", async () => {
+  // Longer than the path of a socket may be.
+  const path = join(directory(), "deep".repeat(40));
+  const script = `
+    const { fileStore } = await import("@kvorum/client");
+    await fileStore(process.argv[1]).put("kvorum/a", Uint8Array.of(1));
+    console.log("open");
+    process.stdin.resume();`;
+  const holder = spawn(process.execPath, ["--input-type=module", "-e", script, path], { cwd: import.meta.dirname });
+  onTestFinished(() => void holder.kill());
+  await once(holder.stdout, "data");
+  await expect(fileStore(path).get("kvorum/a")).rejects.toThrow("another process uses");
+  holder.kill("SIGKILL");
+  await once(holder, "exit");
+  // What 0.6.0 left after a crash, if another process has since got its ID.
+  writeFileSync(join(path, `process-${process.ppid}`), "");
+  expect([...(await fileStore(path).get("kvorum/a"))!]).toEqual([1]);
+}, 60_000);
 
 test("without the option, the device has nothing", async () => {
   const kv = await fake();
   await kv.offline.erase();
-  expect(await kv.offline.unsaved()).toBe(0);
+  expect([await kv.offline.unsaved(), await kv.offline.pending()]).toEqual([0, []]);
 });

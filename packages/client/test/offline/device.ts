@@ -1,9 +1,9 @@
 /** For the tests of the option `offline`: a store in memory, and pages that use it. */
 import { onTestFinished, vi } from "vitest";
-import { Kvorum } from "../../src/kvorum.js";
-import { LocalData } from "../../src/offline/local-data.js";
-import type { OfflineStore } from "../../src/offline/store.js";
-import type { Transport } from "../../src/transports/transport.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
+import { LocalData } from "../../src/editing/offline/local-data.js";
+import type { OfflineStore } from "../../src/base/offline-store.js";
+import type { Transport } from "../../src/port/transport.js";
 import { Line } from "../typed/line.js";
 
 export class MemoryStore implements OfflineStore {

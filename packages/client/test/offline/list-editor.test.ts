@@ -2,9 +2,9 @@
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { sharedLimits } from "@kvorum/core/client";
-import { Kvorum } from "../../src/kvorum.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import type { Transport } from "../../src/transports/transport.js";
+import type { Transport } from "../../src/port/transport.js";
 import { pageOn, until } from "./device.js";
 
 interface Dish {

@@ -3,11 +3,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { KvorumError } from "../../src/errors.js";
-import { Kvorum } from "../../src/kvorum.js";
-import { realTime } from "../../src/platform/node.js";
+import { KvorumError } from "../../src/base/errors.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
+import { realTime } from "../../src/base/platform/node.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import type { Transport } from "../../src/transports/transport.js";
+import type { Transport } from "../../src/port/transport.js";
 import { sleepFor } from "../typed/line.js";
 import { MemoryStore, pageOn, until, type PageOptions } from "./device.js";
 
@@ -456,6 +456,28 @@ describe("I1645: a record", () => {
     await first.kv.close();
     await (await open(first.store)).list.flush();
     expect((await stored()).soup.votes).toBe(1);
+  });
+
+  test("I1779: is listed with its refusal, also after a reload, until it is discarded", async () => {
+    const { key, open, offline, stored } = await party();
+    const first = await offline();
+    first.line.down = "forbidden";
+    first.vote("soup");
+    first.list.delete("tea");
+    await expect(first.list.flush()).rejects.toMatchObject({ code: "forbidden" });
+    const error = expect.objectContaining({ code: "forbidden" });
+    const soup = { bucket: "dishes", key, sort: "soup", value: { ...SOUP, votes: 1 }, error };
+    const tea = { ...soup, sort: "tea", value: undefined };
+    await until(async () => expect(await first.kv.offline.pending()).toEqual([soup, tea]));
+
+    // This page has not even opened the bucket.
+    const second = await pageOn(node, first.crash());
+    expect(await second.kv.offline.pending()).toEqual([soup, tea]);
+    await second.kv.offline.discard(soup);
+    await second.kv.offline.discard(soup);
+    expect(await second.kv.offline.pending()).toEqual([tea]);
+    await (await open(second.crash())).list.flush();
+    expect(await stored()).toEqual({ soup: SOUP });
   });
 
   test("is sent to another cluster only if the user says so", async () => {

@@ -1,8 +1,8 @@
 /** Devices keep these bytes through upgrades (docs/formats/offline.md). If they change, raise the format, and keep reading these. */
 import { expect, test } from "vitest";
 import { createPrimitives } from "../../src/base/primitives.js";
-import { keyOf, Records } from "../../src/offline/records.js";
-import { ReadResult } from "../../src/results/read-result.js";
+import { keyOf, Records } from "../../src/editing/offline/records.js";
+import { ReadResult } from "../../src/base/results/read-result.js";
 
 const primitives = await createPrimitives();
 const records = new Records(primitives);

@@ -7,7 +7,7 @@ import { nodeText } from "@kvorum/client/internal";
 import { EMPTY_STATE, type KeyState } from "../../../core/src/versions/key-state.js";
 import { encodeState } from "../../../core/src/versions/state-codec.js";
 import { VersionVector } from "../../../core/src/versions/version-vector.js";
-import { ReadResult } from "../../src/results/read-result.js";
+import { ReadResult } from "../../src/base/results/read-result.js";
 import { got } from "../fake-node.js";
 
 const actor = (instance: number): { instance: number; boot: number; birth: number; chain: number } => ({

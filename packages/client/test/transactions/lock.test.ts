@@ -1,7 +1,7 @@
 /** Locks (I380): on the fake, and their renewal in virtual time. */
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { LockKeys } from "../../src/locks/lock-keys.js";
-import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
+import type { LockKeys } from "../../src/handles/locks/lock-keys.js";
+import { tryLock, waitForLock } from "../../src/handles/locks/take-lock.js";
 import { KvorumError, text, type Lock } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 import { takeForReal } from "../fake-time.js";

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { json, KvorumError, text, TimeoutError, UnreachableError, type Transaction } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
 import { RetryingTransport } from "../../src/transports/retrying.js";
-import type { Transport } from "../../src/transports/transport.js";
+import type { Transport } from "../../src/port/transport.js";
 import { takeForReal } from "../fake-time.js";
 
 async function bank() {

@@ -2,9 +2,9 @@
 /** Programs that wait for a lock get it in the order of their arrival (I492). In virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Rng } from "../../../core/src/base/rng.js";
-import type { Found, LockKeys } from "../../src/locks/lock-keys.js";
-import type { Lock } from "../../src/locks/lock.js";
-import { tryLock, waitForLock } from "../../src/locks/take-lock.js";
+import type { Found, LockKeys } from "../../src/handles/locks/lock-keys.js";
+import type { Lock } from "../../src/handles/locks/lock.js";
+import { tryLock, waitForLock } from "../../src/handles/locks/take-lock.js";
 import { takeForReal } from "../fake-time.js";
 
 beforeEach(() => {

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { bytes, json, msgpack, resolvers, text, ValidationError, type Codec, type StoredForm } from "@kvorum/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { z } from "zod";
-import { encoded } from "../../src/buckets/values.js";
+import { encoded } from "../../src/calls/values.js";
 import { fake, rejection } from "./support.js";
 
 describe("a codec", () => {

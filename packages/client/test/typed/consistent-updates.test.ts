@@ -9,7 +9,7 @@ import {
   UnreachableError,
   type ConsistentBucket,
 } from "../../src/index.js";
-import { contentionPauseMs } from "../../src/transactions/contention.js";
+import { contentionPauseMs } from "../../src/handles/transactions/contention.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { fake, rejection } from "./support.js";
 

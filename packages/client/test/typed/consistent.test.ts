@@ -1,9 +1,9 @@
 /** `consistentBucket` on a real node in memory: conditions, the kind of the bucket, and expiry. */
 import { describe, expect, expectTypeOf, test, vi } from "vitest";
 import { ConditionFailedError, json, resolvers, text, KvorumError, TimeoutError, type Versioned } from "@kvorum/client";
-import { ConsistentKinds } from "../../src/consistent/kinds.js";
-import type { Transport } from "../../src/transports/transport.js";
-import { Deadline } from "../../src/waits/deadline.js";
+import { ConsistentKinds } from "../../src/kinds/registers/kinds.js";
+import type { Transport } from "../../src/port/transport.js";
+import { Deadline } from "../../src/base/waits/deadline.js";
 import { collect, fake, rejection } from "./support.js";
 
 const codec = text();
@@ -159,7 +159,6 @@ test("a condition that a call cannot honour is refused (I382)", async () => {
     () => plain.delete("k", { ifVersion: "1" } as object),
     () => names.put("k", "v", { context: "AA" } as object),
     () => names.put("k", "v", { ifMatch: "1" } as object),
-    () => names.put("k", "v", { ifVersion: null } as object),
     () => names.put("k", "v", { ifVersion: "1", ifAbsent: true }),
     () => names.update("k", () => "v", { ifVersion: "1" } as object),
   ];

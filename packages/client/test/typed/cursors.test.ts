@@ -2,7 +2,7 @@
 import assert from "node:assert";
 import { expect, expectTypeOf, test } from "vitest";
 import { json, ValidationError } from "@kvorum/client";
-import { collect, fake, rejection } from "./support.js";
+import { collect, fake, rejection, unnamed } from "./support.js";
 
 const KINDS = ["bucket", "documents", "consistentBucket"] as const;
 // A cursor must tell a text from the same text with a NUL behind it, and follow UTF-8 where UTF-16 differs.
@@ -27,8 +27,10 @@ test.each(KINDS)("%s: a range continues behind each of its results, in both dire
     expect(all).toHaveLength(SORTS.length);
     for (const [at, { cursor }] of all.entries()) {
       expect(cursor).toMatch(/^\w[\w-]+$/);
-      expect(await collect(items.range({ reverse, cursor, pageSize: 2 }))).toEqual(all.slice(at + 1));
-      expect(await collect(items.range({ reverse, cursor, limit: 2, pageSize: 1 }))).toEqual(all.slice(at + 1, at + 3));
+      expect(unnamed(await collect(items.range({ reverse, cursor, pageSize: 2 })))).toEqual(unnamed(all.slice(at + 1)));
+      expect(unnamed(await collect(items.range({ reverse, cursor, limit: 2, pageSize: 1 })))).toEqual(
+        unnamed(all.slice(at + 1, at + 3)),
+      );
     }
   }
   const [, second] = await collect(items.range());
@@ -47,9 +49,11 @@ test.each(KINDS.flatMap((kind) => [false, true].map((ordered) => [kind, ordered]
     expect(all).toHaveLength(ordered ? 12 : 4);
     for (const [at, entry] of all.entries()) {
       const options = { prefix: "k", cursor: entry.cursor, pageSize: 3 };
-      expect(await collect(bucket.entries(options))).toEqual(all.slice(at + 1));
+      expect(unnamed(await collect(bucket.entries(options)))).toEqual(unnamed(all.slice(at + 1)));
       await bucket.delete(entry);
-      expect(await collect(bucket.entries({ ...options, limit: 2 }))).toEqual(all.slice(at + 1, at + 3));
+      expect(unnamed(await collect(bucket.entries({ ...options, limit: 2 })))).toEqual(
+        unnamed(all.slice(at + 1, at + 3)),
+      );
     }
   },
 );

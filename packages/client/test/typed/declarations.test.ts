@@ -1,11 +1,12 @@
 /** A program declares its rules and indexes where it opens a bucket (I1200, I1202, I1203). */
+// oxlint-disable typescript/no-explicit-any -- each case has a shape of its own
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { json, resolvers, type Documents } from "@kvorum/client";
-import { Kvorum, stackOver } from "../../src/kvorum.js";
-import { errorOf } from "../../src/errors.js";
+import { Kvorum, stackOver } from "../../src/handles/kvorum.js";
+import { errorOf } from "../../src/base/errors.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import { TransportAround } from "../../src/transports/around.js";
+import { TransportAround } from "../../src/port/around.js";
 import { collect, fake, rejection } from "./support.js";
 
 const schema = z.object({ n: z.number().default(0), tag: z.string().default("") });
@@ -115,10 +116,76 @@ test("I1202: the bucket's rule applies, and the client warns", async () => {
   const said = warnings();
   await kv.configure("b", { merge: { "/n": "max" } });
   const documents = kv.documents<{ n: number }>("b", { merge: { ...merge, "/m": "sum" } });
-  await kv.injectConflict(documents, "k", [{ n: 3 }, { n: 2 }], { ancestor: { n: 1 } });
+  await kv.injectConflict(kv.documents("b"), "k", [{ n: 3 }, { n: 2 }], { ancestor: { n: 1 } });
   expect((await documents.get("k"))?.value).toEqual({ n: 3 });
   expect((await kv.configuration("b")).merge).toEqual({ "/n": "max", "/m": "sum" });
   expect(said).toEqual(["the bucket b is declared with the rule sum for /n, but its rule max applies"]);
+});
+
+test("I1737: writes that change a path with another rule than the declared one are refused, until it has that rule", async () => {
+  const start = await programs();
+  warnings();
+  const operator = start();
+  await operator.configure("b", { merge: { "/n": "max", "/lines/*/qty": "newest" } });
+  const first = { n: 5, tag: "a", lines: [{ id: 1, qty: 1 }] };
+  await operator.documents("b").put("k", first);
+  const model = { merge: { "/n": "sum", "/lines/*/qty": "sum" } } as const;
+  const documents = start().documents<any>("b", model);
+  const bucket = start().bucket("b", { codec: json<any>(), resolve: resolvers.threeWay(), ...model });
+  const refused = { code: "bad-parameter", effect: "none", message: expect.stringContaining("--merge") };
+  for (const place of [documents, bucket]) {
+    const { value, context } = (await place.get("k"))!;
+    const writes = [
+      () => place.update("k", (old: any) => ({ ...old, n: old.n + 1 })),
+      () => place.update("k", (old: any) => ({ ...old, lines: [{ id: 1, qty: 2 }] })),
+      () => place.put("k", { ...value, n: 6 }, { context }),
+      () => place.put("new", { n: 1 }),
+      () => place.patch("k", { n: 6 }),
+      () => place.patch("k", { set: { "/lines/0/qty": 2 } }),
+    ];
+    for (const write of writes) expect(await rejection(write()), String(write)).toMatchObject(refused);
+    await place.update("k", (old: any) => ({ ...old, tag: "b" }));
+    await place.patch("k", { tag: "a" });
+    await place.touch("k", 0);
+    expect((await place.get("k"))?.value).toEqual(first);
+  }
+  const count = () => documents.update("k", (old) => ({ ...old, n: old.n + 1 }));
+  await operator.configure("b", model);
+  expect((await documents.patch("k", { n: 6 })).value.n).toBe(6);
+  await operator.configure("b", { merge: { "/n": "newest" } });
+  expect(await rejection(count())).toMatchObject(refused);
+  await operator.configure("b", { ...model, conflicts: "lww" });
+  expect(await rejection(count())).toMatchObject({ message: expect.stringContaining("--conflicts siblings") });
+});
+
+test("I1736: configure changes only the rules and indexes that it names, and null removes one", async () => {
+  const kv = await fake();
+  await kv.configure("b", { ordered: true, merge, indexes: { byN: { ...byN, local: true } } });
+  await Promise.all(["/a", "/b"].map((path) => kv.configure("b", { merge: { [path]: "max" } })));
+  expect(await kv.configure("b", { merge: {}, indexes: { byTag } })).toMatchObject({
+    merge: { "/n": "sum", "/a": "max", "/b": "max" },
+    indexes: { byN: { local: true }, byTag },
+  });
+  const changed = await kv.configure("b", { merge: { "/a": null, "/b": "min" }, indexes: { byN, byTag: null } });
+  expect([changed.merge, changed.indexes]).toEqual([{ "/n": "sum", "/b": "min" }, { byN }]);
+  for (const wrong of [{ n: null }, { "/n": "plus" }, { "/n": undefined }, []])
+    expect(await rejection(kv.configure("b", { merge: wrong as never }))).toMatchObject({ code: "bad-parameter" });
+  const emptied = await kv.configure("b", { merge: null, indexes: { byTag } });
+  expect([emptied.merge, emptied.indexes]).toEqual([undefined, { byN, byTag }]);
+});
+
+test("I1736: configure keeps the other rules also at a member of release 0.6", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const transport = new TransportAround(node);
+  transport.setBucketConfig = async (bucket, change, options) => {
+    if (change.parts?.mode !== "set") return node.setBucketConfig(bucket, change, options);
+    throw errorOf({ code: "bad-parameter", detail: 'a bucket has no "parts"; known are n, r, w', effect: "none" });
+  };
+  const kv = new Kvorum(stackOver(transport));
+  await kv.configure("b", { merge: { ...merge, "/old": "max" } });
+  const changed = await kv.configure("b", { merge: { "/old": null, "/new": "min" }, ttl: 60 });
+  expect([changed.merge, changed.ttl]).toEqual([{ ...merge, "/new": "min" }, 60]);
 });
 
 test.each(["documents", "consistentBucket"] as const)(
@@ -223,17 +290,11 @@ test("a first increment is sent again if its member has not heard of the rule th
   expect((await documents.patch("k", { increment: { "/n": 1 } })).value).toEqual({ n: 1 });
 });
 
-test("a wrong declaration is refused at once, and an option that earlier releases ignored only gives a warning", async () => {
+test("a wrong declaration is refused at once", async () => {
   const kv = await fake();
-  const said = warnings();
   expect(() => kv.documents("b", { merge: { n: "sum" } })).toThrow("is not a JSON Pointer");
   expect(() => kv.consistentBucket("b", { schema, indexes: { byN: ["/n"] as never } })).toThrow(
     "the index byN must be",
   );
-  await kv.bucket("b", { codec: json(), merge: (() => 1) as never }).put("k", 1);
-  await kv.consistentBucket("c", { schema, merge } as never).put("k", {});
-  expect(said).toEqual([
-    "bucket() ignores merge, which is not an object; did you mean resolve?",
-    "consistentBucket() ignores merge; a consistent bucket has no concurrent versions to merge",
-  ]);
+  expect(() => kv.consistentBucket("c", { schema, merge } as never)).toThrow("has no concurrent versions to merge");
 });

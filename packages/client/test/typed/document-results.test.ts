@@ -6,6 +6,7 @@ import { z } from "zod";
 import { count } from "../../../core/test/counts.js";
 import type { Document, Documents } from "../../src/index.js";
 import { openFake } from "../../src/testing.js";
+import { unnamed } from "./support.js";
 
 type Form = Record<string, unknown>;
 
@@ -228,16 +229,16 @@ describe("I923: a call's result is what a read gives after it", () => {
             code: expect.stringMatching(/^(bad-|not-found|condition-)/),
             effect: "none",
           });
-          if (call !== "retry") expect(read, about).toEqual(before);
+          if (call !== "retry") expect(unnamed(read), about).toEqual(unnamed(before));
         } else if (call === "put" || call === "delete") {
           const { siblings = [] } = (await documents.bucket.getSiblings(key)) ?? {};
           expect(result, about).toHaveProperty("siblings", siblings.length);
-        } else expect(result, about).toEqual(read);
+        } else expect(unnamed(result), about).toEqual(unnamed(read));
         if (read !== undefined) reads.push(read);
       }
       const listed = (await all(documents.conflicts())).find((each) => each.key === key);
       const read = await documents.get(key);
-      expect(listed, `seed ${seed}`).toEqual(read?.questions.length ? { ...read, key } : undefined);
+      expect(unnamed(listed), `seed ${seed}`).toEqual(unnamed(read?.questions.length ? { ...read, key } : undefined));
       await documents.delete(key);
     }
   });

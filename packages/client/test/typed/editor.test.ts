@@ -3,13 +3,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test,
 import { z } from "zod";
 import { followingContext, operationIdOf, READ_ON_REQUEST } from "@kvorum/core/client";
 import { RecentStates } from "../../../core/src/node/replica/recent-states.js";
-import { bytes } from "../../src/codecs/codecs.js";
-import type { Documents } from "../../src/documents/documents.js";
-import type { Editor, EditorOptions } from "../../src/documents/editor.js";
-import { Kvorum } from "../../src/kvorum.js";
-import { contextBytes } from "../../src/results/context-text.js";
+import { bytes } from "../../src/values/codecs/codecs.js";
+import type { Documents } from "../../src/handles/documents.js";
+import type { Editor, EditorOptions } from "../../src/editing/editor.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
+import { contextBytes } from "../../src/base/results/context-text.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import type { Transport } from "../../src/transports/transport.js";
+import type { Transport } from "../../src/port/transport.js";
 import { Line, sleepFor } from "./line.js";
 
 interface Form {

@@ -13,7 +13,7 @@ import {
   plainFind,
   type Pick,
 } from "../../../core/test/node/indexes/plain-find.js";
-import { collect, fake, rejection } from "./support.js";
+import { collect, fake, rejection, unnamed } from "./support.js";
 
 const byN = { paths: ["/n"] };
 const seeds = Array.from({ length: count(1, 50) }, (_, at) => at + 1);
@@ -34,14 +34,19 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
   const documents = kv.documents<object>("b");
   // Both have the same calls, so the test uses one type for them.
   const bucket = consistent ? (kv.consistentBucket("b", { codec: json() }) as never) : documents;
+  const draw = () => {
+    const document = drawDocument(pick);
+    // The rule `set` takes only arrays.
+    return consistent || Array.isArray(document["tags"]) ? document : { ...document, tags: null };
+  };
   for (let left = 60; left > 0; left--) {
     const key = pick(KEYS);
     const last = pick("a b c d e f g h".split(" "));
-    const ancestor = drawDocument(pick);
+    const ancestor = draw();
     const names = ordered ? { key, sort: last } : key + last;
     const edits = ["n", "tags", pick(["n", "s", "o"])].map((field) => ({
       ...ancestor,
-      [field]: drawDocument(pick)[field],
+      [field]: draw()[field],
     }));
     if (rng.chance(0.1)) await bucket.delete(names);
     else if (consistent || rng.chance(0.5)) await bucket.put(names, ancestor);
@@ -57,13 +62,12 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
       const all = await collect(source.find(index, options));
       const expected = plainFind(entries, paths, search);
       // A copy keeps the cursor of a find, and leaves that of an entry out.
-      expect(
-        all.map((each) => Object.assign({}, each)),
-        JSON.stringify([index, search]),
-      ).toEqual(expected.map((each) => Object.assign({ cursor: expect.any(String) }, each)));
+      expect(unnamed(all.map((each) => Object.assign({}, each))), JSON.stringify([index, search])).toEqual(
+        unnamed(expected.map((each) => Object.assign({ cursor: expect.any(String) }, each))),
+      );
       const at = rng.below(all.length + 1);
       const next = await collect(source.find(index, { ...options, cursor: all[at - 1]?.cursor, limit: 2 }));
-      expect(next).toEqual(all.slice(at, at + 2));
+      expect(unnamed(next)).toEqual(unnamed(all.slice(at, at + 2)));
       shown += all.length;
     }
   }
@@ -80,11 +84,11 @@ test("I1001: a result is what get gives, also with a merged text, a schema and a
   ];
   await kv.injectConflict(notes, "k", edits, { ancestor: { text: "a\nb\nc\n", n: 0 } });
   const found = await collect(notes.find("byText", { equal: ["A\nb\nC\n", 2] }));
-  expect(found).toEqual([{ key: "k", cursor: expect.any(String), ...(await notes.get("k")) }]);
+  expect(unnamed(found)).toEqual([{ key: "k", cursor: expect.any(String), ...unnamed(await notes.get("k")) }]);
   expect(found[0]?.questions.map(({ path }) => path)).toEqual(["/n"]);
   expectTypeOf(found[0]?.value.n).toEqualTypeOf<number | undefined>();
 
-  await kv.documents("b").put("bad", { text: 1 });
+  await kv.documents("b").put("bad", { text: "a", n: "one" });
   expect(await rejection(collect(notes.find("byText")))).toMatchObject({ message: expect.stringContaining("b/bad") });
 });
 

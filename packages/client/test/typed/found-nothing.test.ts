@@ -4,7 +4,8 @@ import { afterAll, expect, test } from "vitest";
 import { meet, sites } from "../../../core/test/merging/sites.js";
 import { bytesOf, NOTHING_READ } from "../../../core/test/merging/support.js";
 import { json } from "../../src/index.js";
-import { recentRead, recordOfCreation } from "../../src/merging/recent-reads.js";
+import { recentRead, recordOfCreation } from "../../src/values/merging/recent-reads.js";
+import { withoutReadName } from "../../src/base/results/read-names.js";
 import { openFake } from "../../src/testing.js";
 
 const kv = await openFake({ timeout: 30_000 });
@@ -13,13 +14,15 @@ await kv.configure("sums", { merge: { "/n": "sum" } });
 const documents = kv.documents<object>("sums");
 
 async function recorded(key: string): Promise<unknown> {
-  return recentRead((await documents.get(key))?.context)?.read.versions.map(({ changes }) => changes !== undefined);
+  return recentRead(withoutReadName((await documents.get(key))?.context))?.read.versions.map(
+    ({ changes }) => changes !== undefined,
+  );
 }
 
-test("two puts with context: null merge, and set a counter", async () => {
+test("two puts with context: null merge, and conflict at a counter that both may have counted up", async () => {
   await documents.put("put", { ada: 1, n: 100 }, { context: null });
   await documents.put("put", { bob: 2, n: 100 }, { context: null });
-  expect(await documents.get("put")).toMatchObject({ value: { ada: 1, bob: 2, n: 100 }, questions: [] });
+  expect(await documents.get("put")).toMatchObject({ value: { ada: 1, bob: 2, n: 100 }, questions: [{ path: "/n" }] });
   expect(await recorded("put")).toEqual([true, true]);
 });
 
@@ -45,7 +48,7 @@ test("an element of a creation that was stored twice stays replaced", () => {
 
 test("the client keeps the version of a creation with a list, which its next save may have to send along", async () => {
   const { context } = await documents.put("list", { list: ["a"] }, { context: null });
-  expect(recentRead(context)?.read.versions).toHaveLength(1);
+  expect(recentRead(withoutReadName(context))?.read.versions).toHaveLength(1);
 });
 
 test("such a value expires at its own time", async () => {

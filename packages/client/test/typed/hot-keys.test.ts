@@ -3,9 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { json, OverloadedError, resolvers, ValidationError } from "@kvorum/client";
 import { Kvorum } from "@kvorum/client/internal";
-import type { GetOptions, PutOptions } from "../../src/connection/request-options.js";
+import type { GetOptions, PutOptions } from "../../src/port/request-options.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import { TransportAround } from "../../src/transports/around.js";
+import { TransportAround } from "../../src/port/around.js";
 import { takeForReal } from "../fake-time.js";
 import { rejection } from "../rejection.js";
 

@@ -1,9 +1,10 @@
 /** For the tests of editors: a connection that fails when it is told to, and a clock that jumps. */
 import { vi } from "vitest";
-import { KvorumError, type KvorumErrorCode } from "../../src/errors.js";
-import type { PutOptions } from "../../src/connection/request-options.js";
-import { TransportAround } from "../../src/transports/around.js";
-import type { Transport } from "../../src/transports/transport.js";
+import { KvorumError, type KvorumErrorCode } from "../../src/base/errors.js";
+import type { PutOptions } from "../../src/port/request-options.js";
+import { TransportAround } from "../../src/port/around.js";
+import type { Transport } from "../../src/port/transport.js";
+import { ClientState } from "../../src/port/client-state.js";
 
 /** One page's way to the node. */
 export class Line extends TransportAround {
@@ -21,6 +22,12 @@ export class Line extends TransportAround {
   readonly requests: string[] = [];
   readonly writes: PutOptions[] = [];
   readonly #end = new AbortController();
+
+  readonly #state = new ClientState();
+
+  override get state(): ClientState {
+    return this.#state;
+  }
 
   override get closed(): AbortSignal {
     return this.#end.signal;

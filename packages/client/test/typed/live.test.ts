@@ -334,8 +334,6 @@ describe("an editor", () => {
   test("reports an outage, and then counts a save once although its responses were lost", async () => {
     const key = await created({ text: "", n: 0 });
     const editor = await opened(kv.documents<Note>("notes", { timeout: 200 }), key);
-    // With a second holder of the context, the client cannot take a repeated save for that of one form (I630).
-    await opened(notes(), key);
     kv.injectFailure({ operation: "put", how: "lost-answer", times: Infinity });
     editor.set({ text: "", n: 1 });
     await until(() => expect(editor.error).toMatchObject({ effect: "unknown" }));

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { json, resolvers } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
 import { sharedLimits } from "@kvorum/core/client";
-import { recall } from "../../src/merging/memory.js";
+import { recall } from "../../src/values/merging/memory.js";
 import { collect, fake } from "./support.js";
 
 interface Stock {
@@ -52,15 +52,16 @@ test("a flood of reads costs no update, save or own write its change, and raises
     });
     await store.put(`${kind} update`, { n: 9 }, { context: first });
 
-    // A form that is saved before the flood and after it. Another client wrote its value, so only the read tells that.
+    // A form that is saved after the flood. Another client wrote its value, so only the read tells that.
     await kv.bucket("stock", { codec: json<Stock>() }).put(`${kind} form`, { n: 10 });
     const { context: read } = (await store.get(`${kind} form`))!;
-    await store.put(`${kind} form`, { n: 9 }, { context: read });
-    afterwards.push(() => store.put(`${kind} form`, { n: 8 }, { context: read }));
+    await store.update(`${kind} form`, sell);
+    afterwards.push(() => store.put(`${kind} form`, { n: 9 }, { context: read }));
 
-    // The same with the context of a write, and both saves after the flood.
+    // The same with the context of a write, and both changes after the flood.
     const { context } = await store.put(`${kind} written`, { n: 10 });
-    for (const n of [9, 8]) afterwards.push(() => store.put(`${kind} written`, { n }, { context }));
+    afterwards.push(() => store.update(`${kind} written`, sell));
+    afterwards.push(() => store.put(`${kind} written`, { n: 9 }, { context }));
   }
   await documents.put("draft", { n: 12 });
   const [, draft] = await Promise.all([1, 2, 3].map(() => documents.update("draft", sell)));

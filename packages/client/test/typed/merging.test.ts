@@ -377,7 +377,7 @@ describe("lww()", () => {
     const { context } = (await documents.get("k"))!;
     await documents.put("k", { ...order, note: "x" }, { context, idempotencyKey: "stays" });
     await documents.put("k", paid, { context, idempotencyKey: "ends", expires: Date.now() + 1 });
-    await expect.poll(read).toBeUndefined();
+    await expect.poll(() => read()).toBeUndefined();
     expect((await documents.get("k"))?.value).toEqual({ ...paid, note: "x" });
   });
 });

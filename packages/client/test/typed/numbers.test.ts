@@ -1,4 +1,4 @@
-/** I242: a number that a read has rounded is never written back. I243: an expiry in seconds is refused. */
+/** I1738: a large integer is read exactly. I242: a number that a read has rounded is never written back. I243: an expiry in seconds is refused. */
 import { describe, expect, test } from "vitest";
 import { bytes, json, msgpack, resolvers, text, type Codec } from "@kvorum/client";
 import { z } from "zod";
@@ -16,7 +16,7 @@ async function holding<T = Fields>(versions: readonly string[], codec: Codec<T> 
 const paid = <T>(order: T) => ({ ...order, status: "paid" });
 
 describe("json()", () => {
-  test.each(["1234567890123456789", "-9007199254740993", "1.000000000000000001", "1e400", "1e-400"])(
+  test.each(["1.000000000000000001", "1e400", "1e-400"])(
     "reads %s, and names it instead of writing it back",
     async (number) => {
       const { bucket, stored } = await holding([`{"n":${number}}`]);
@@ -31,11 +31,33 @@ describe("json()", () => {
     },
   );
 
-  test("refuses a copy to another key, and a sum", async () => {
-    const { bucket } = await holding([`{"n":2234567890123456789}`]);
-    const { value } = (await bucket.get("k"))!;
-    await expect(bucket.put("copy", { order: [value] })).rejects.toThrow(/2234567890123456789.* at order\[0\]\.n/);
-    await expect(bucket.update("k", (old) => ({ n: Number(old?.n) + 5000 }))).rejects.toThrow("bigint: true");
+  test.each(["1234567890123456789", "-9007199254740993", "1152921504606846976"])(
+    "I1738: keeps %s exact",
+    async (id) => {
+      const { bucket, stored } = await holding([`{"id":${id},"n":1}`]);
+      const { value } = (await bucket.get("k"))!;
+      expect(value).toEqual({ id: BigInt(id), n: 1 });
+      await bucket.put("copy", [value] as never);
+      await bucket.update("k", paid);
+      expect([await stored(), await stored("copy")]).toEqual([
+        [`{"id":${id},"n":1,"status":"paid"}`],
+        [`[{"id":${id},"n":1}]`],
+      ]);
+      await expect(bucket.put("small", { id: 5n })).rejects.toThrow("bigint: true");
+    },
+  );
+
+  test("I1738: a schema gets the exact integer, and one that wants a number is told the remedy", async () => {
+    const kv = await fake();
+    await kv.documents("b", { bigint: true }).put("k", { id: 1234567890123456789n, n: 1 });
+    const read = async (id: z.ZodType) => (await kv.documents("b", { schema: z.object({ id }) }).get("k"))?.value.id;
+    expect([await read(z.bigint()), await read(z.coerce.string())]).toEqual([
+      1234567890123456789n,
+      "1234567890123456789",
+    ]);
+    await expect(read(z.number())).rejects.toThrow(/id is an integer that a number would round.*z\.bigint\(\)/);
+    const patched = await kv.documents("b").patch("k", { n: 2 });
+    expect(patched.value).toEqual({ id: 1234567890123456789n, n: 2 });
   });
 
   test.each(["12345678901234.567891", "0.33333333333333333333", "0.12345678901234567"])(
@@ -56,12 +78,12 @@ describe("json()", () => {
     }
   });
 
-  test("writes no merge in which two ids have become one", async () => {
+  test("keeps two ids apart in a merge", async () => {
     const versions = ["[4234567890123456788]", "[4234567890123456789]"];
     const { bucket, stored } = await holding<number[]>(versions);
     const merge = { resolve: resolvers.union<number>(), writeBack: true };
-    await expect(bucket.get("k", merge)).rejects.toThrow(/423456789012345678[89]/);
-    expect(await stored()).toEqual(versions);
+    await bucket.get("k", merge);
+    expect(await stored()).toEqual(["[4234567890123456788,4234567890123456789]"]);
   });
 });
 
@@ -86,16 +108,15 @@ describe("json({ bigint: true })", () => {
   });
 });
 
-test("msgpack() refuses to write back an integer that it rounded, and keeps it with bigint", async () => {
+test("I1738: msgpack() keeps a large integer exact", async () => {
   const kv = await fake();
   const resolve = resolvers.fields<Fields>();
   const exact = kv.bucket("b", { codec: msgpack<Fields>({ bigint: true }), resolve });
   const value = { id: 6234567890123456789n, at: 1_700_000_000_000, date: new Date(5), raw: new Uint8Array([0xcf]) };
   await exact.put("k", value);
   const plain = kv.bucket("b", { codec: msgpack<Fields>(), resolve });
-  expect((await plain.get("k"))?.value).toEqual({ ...value, id: Number(value.id) });
-  await expect(plain.update("k", paid)).rejects.toThrow("6234567890123456789");
-  await exact.update("k", paid);
+  expect((await plain.get("k"))?.value).toEqual(value);
+  await plain.update("k", paid);
   expect((await exact.get("k"))?.value).toEqual(paid(value));
   await expect(exact.put("k", { id: 2n ** 64n })).rejects.toThrow("64 bits");
 });
@@ -107,12 +128,4 @@ test("an expiry in seconds is refused, and the value stays", async () => {
     await expect(bucket.put("k", new Uint8Array(2), { expires })).rejects.toThrow("looks like seconds");
   }
   expect((await bucket.getSiblings("k"))?.siblings).toMatchObject([{ value: { length: 1 } }]);
-});
-
-// The last test, because the process is stricter from here on.
-test("json() refuses long integers also after it has forgotten which ones it rounded", async () => {
-  const ids = Array.from({ length: 110_000 }, (_, i) => 3234567890123456789n + 4096n * BigInt(i));
-  const codec = json<number[]>();
-  const [first] = await codec.decode(Buffer.from(`[${ids.join()}]`), { contentType: "" });
-  expect(() => codec.encode([first!])).toThrow("was rounded");
 });

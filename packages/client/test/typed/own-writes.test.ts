@@ -2,7 +2,7 @@
 import type { Clock } from "@kvorum/core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { bytes, json, resolvers, text, type Kvorum } from "../../src/index.js";
-import { Kvorum as Client } from "../../src/kvorum.js";
+import { Kvorum as Client } from "../../src/handles/kvorum.js";
 import { systemClock } from "../../src/base/system-clock.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import type { NodeTransport } from "../../src/transports/node-transport.js";

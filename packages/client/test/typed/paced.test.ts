@@ -5,12 +5,12 @@ import { bytes, resolvers, UnreachableError } from "@kvorum/client";
 import { Kvorum } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import { TransportAround } from "../../src/transports/around.js";
-import type { ReadResult } from "../../src/results/read-result.js";
-import type { GetOptions, PutOptions, WriteResult } from "../../src/connection/request-options.js";
+import { TransportAround } from "../../src/port/around.js";
+import type { ReadResult } from "../../src/base/results/read-result.js";
+import type { GetOptions, PutOptions, WriteResult } from "../../src/port/request-options.js";
 import { PacedTransport } from "../../src/transports/paced.js";
-import type { Transport } from "../../src/transports/transport.js";
-import { ByteWindow } from "../../src/waits/byte-window.js";
+import type { Transport } from "../../src/port/transport.js";
+import { ByteWindow } from "../../src/base/waits/byte-window.js";
 
 /** Counts the calls and bytes that are in flight at the same time. */
 class Counting extends TransportAround {

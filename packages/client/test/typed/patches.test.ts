@@ -27,7 +27,7 @@ describe.each([
     [null, "null"],
     ['{"title":"b"}', "a string"],
   ])("refuses to replace an object by %j", async (patch, cause) => {
-    for (const options of [undefined, { idempotencyKey: `not ${cause}` }]) {
+    for (const options of [undefined, { idempotencyKey: `not ${cause}` }, { mergePatch: true }]) {
       await expect(after("kept", { title: "a" }, patch, options)).rejects.toMatchObject({
         code: "bad-parameter",
         effect: "none",
@@ -42,9 +42,8 @@ describe.each([
     expect(await values.get("missing")).toBeUndefined();
   });
 
-  test("replaces a list by a list, and anything with mergePatch", async () => {
+  test("replaces a list by a list", async () => {
     expect(await after("list", [1], [2, 3])).toEqual([2, 3]);
-    expect(await after("meant", { title: "a" }, STEPS, { mergePatch: true })).toEqual(STEPS);
   });
 
   test("assigns paths with set, which is otherwise the name of a field", async () => {

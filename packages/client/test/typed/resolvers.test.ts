@@ -2,7 +2,7 @@
  * The provided resolvers obey the laws of merging, which `checkResolver` tests; and this function finds resolvers that
  * break them.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { counter, json, resolvers, Undecided, union, type Counter, type Resolver } from "@kvorum/client";
 import { checkResolver, ResolverLawError, siblingsOf } from "@kvorum/client/testing";

@@ -1,6 +1,6 @@
 /** I631: decoding by a schema is never a change. I632: a call that a schema refuses has written nothing. */
 // oxlint-disable typescript/no-explicit-any -- each case has a shape of its own
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { bytes, json, msgpack, resolvers, type Codec } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
 import { z } from "zod";
@@ -167,16 +167,23 @@ describe("an edit", () => {
     expect(await storedAfter(schema, value, change)).toEqual(expected);
   });
 
-  test("sets the input of a transform, as put does, and warns of that", async () => {
-    const warning = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    onTestFinished(() => warning.mockRestore());
-    const { old, key, stored } = await holding("bucket", todo.extend({}));
-    await old.put(key, { text: "a", price: 1, secret: 1 });
-    expect(await stored()).toEqual({ text: "a", price: 1, done: false });
-    await old.update(key, (value: any) => ({ ...value, price: 2 }));
-    expect((await old.get(key)).value.price).toBe(200);
-    expect(warning).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("price"), expect.anything());
-  });
+  test.each(["bucket", "documents", "consistent"])(
+    "I1739: does not change a converted field, in a %s",
+    async (kind) => {
+      const schema = z.object({ n: z.number().transform((n) => n * 100), text: z.string().optional() });
+      const { old, key, stored } = await holding(kind, schema);
+      await old.put(key, { n: 2 });
+      const refused = { ...REFUSED, message: expect.stringMatching(/converts n .*patch/) };
+      for (const _ of "12") {
+        const read = await old.get(key);
+        expect(await rejection(old.update(key, ({ n }: any) => ({ n: n + 1 })))).toMatchObject(refused);
+        expect(await rejection(old.put(key, { n: read.value.n + 1 }, after(read)))).toMatchObject(refused);
+      }
+      await old.update(key, (value: any) => ({ ...value, text: "a" }));
+      expect(await stored()).toEqual({ n: 2, text: "a" });
+      expect((await old.patch(key, { n: 3 })).value.n).toBe(300);
+    },
+  );
 
   test.each([json, msgpack])("keeps the digits of an unknown number", async (format) => {
     const key = `k${count++}`;

@@ -158,9 +158,7 @@ test.each([
   ["bucket", { conflicts: "lww" }, "configure()"],
   ["consistentBucket", { initial: { n: 0 } }, "kv.documents()"],
   ["consistentBucket", { codec: json() }, "json(schema"],
-] as const)("%s with %o: the warning names %s", async (kind, options, advice) => {
+] as const)("%s with %o: the error names %s", async (kind, options, advice) => {
   const kv = await fake();
-  const seen = warnings();
-  opened(kv, kind, options);
-  expect(seen).toEqual([expect.stringContaining(advice)]);
+  expect(() => opened(kv, kind, options)).toThrow(advice);
 });

@@ -1,4 +1,5 @@
-/** Options that plain JavaScript passes: those with one meaning work, and the others give one warning. */
+/** Options that plain JavaScript passes, and that a call does not have: a write fails, and most reads only warn. */
+// oxlint-disable typescript/no-explicit-any -- the calls are wrong on purpose
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { json, resolvers, text } from "@kvorum/client";
 import { collect, fake, rejection } from "./support.js";
@@ -46,8 +47,9 @@ test("a result serves as the options of a write, for its context", async () => {
     expect(await items.put("s", "w", (await result()) as object)).toMatchObject({ siblings: 1 });
   const [item] = await collect(items.range());
   await expect(bucket.put("k", "w", item)).rejects.toThrow("no option sort");
-  await items.delete("s", { ...(item as object), tll: 1 } as object);
-  expect([await items.get("s"), warnings]).toEqual([undefined, [expect.stringContaining("ignores tll")]]);
+  await expect(items.delete("s", { ...(item as object), tll: 1 } as object)).rejects.toThrow("no option tll");
+  await items.delete("s", item as object);
+  expect([await items.get("s"), warnings]).toEqual([undefined, []]);
 });
 
 test("a bucket's ttl is the default of what it writes", async () => {
@@ -67,15 +69,89 @@ test("a bucket's ttl is the default of what it writes", async () => {
   expect(warnings).toEqual([]);
 });
 
-test("expireIn is milliseconds, as in Deno KV; its look-alikes are not guessed at", async () => {
-  const { bucket, secondsOf } = await lives({});
-  await bucket.put("deno", "v", { expireIn: 600_000 } as object);
-  await bucket.put("other", "v", { expiresIn: 600 } as object);
-  expect([await secondsOf("deno"), await secondsOf("other")]).toEqual([600, undefined]);
-  expect(warnings).toEqual([
-    "put() takes expireIn as milliseconds, like Deno KV; did you mean ttl, in seconds?",
-    "put() ignores expiresIn; did you mean ttl, in seconds?",
-  ]);
+const refusal = (words: string) => ({ code: "bad-parameter", message: expect.stringContaining(words) });
+
+test.each([
+  [{ expiresIn: 60 }, "no option expiresIn; did you mean ttl, in seconds?"],
+  [{ expireIn: 60 }, "no option expireIn; did you mean ttl, in seconds?"],
+  [{ nx: true }, "nx"],
+  [{ tiemout: 5 }, "no option tiemout; did you mean timeout?"],
+  [{ colour: "red" }, "no option colour"],
+])("I1735: every write refuses %o, and changes nothing", async (wrong: any, words) => {
+  const kv: any = await fake();
+  const plain = kv.bucket("plain", { codec: json(), resolve: resolvers.lww(), ordered: true });
+  const docs = kv.documents("docs", { ordered: true });
+  const strong = kv.consistentBucket("strong", { codec: json(), ordered: true });
+  for (const place of [plain, docs, strong].flatMap((each) => [each, each.collection("c")])) {
+    const named = "collection" in place ? { key: "k" } : { sort: "k" };
+    await place.put("k", { n: 1 });
+    const calls = [
+      () => place.put("k", { n: 2 }, wrong),
+      () => place.delete("k", wrong),
+      () => place.update("k", () => ({ n: 2 }), wrong),
+      () => place.patch("k", { n: 2 }, wrong),
+      () => place.touch("k", 60, wrong),
+      () => place.putMany([{ ...named, value: { n: 2 } }], wrong),
+      () => place.putMany([{ ...named, value: { n: 2 }, ...wrong }]),
+      () => place.batch([{ op: "put", ...named, value: { n: 2 } }], wrong),
+      () => place.batch([{ op: "put", ...named, value: { n: 2 }, ...wrong }]),
+      () => place.batch([{ op: "delete", ...named, ...wrong }]),
+    ];
+    for (const call of calls) {
+      const error = await call().then(
+        (outcomes: any) => outcomes?.[0]?.error,
+        (thrown: unknown) => thrown,
+      );
+      expect(error, String(call)).toMatchObject(refusal(Object.keys(wrong)[0]!));
+    }
+    const found = await place.get("k");
+    expect([found.value, found.expires]).toEqual([{ n: 1 }, undefined]);
+  }
+  await expect(plain.put("k", 2, wrong)).rejects.toMatchObject(refusal(words));
+  const others = [
+    () => kv.transaction((tx: any) => tx.put(strong, "k", 2, wrong)),
+    () => kv.transaction((tx: any) => tx.delete(strong, "k", wrong)),
+    () => kv.transaction((tx: any) => tx.delete(strong, "k"), wrong),
+    () => kv.lock("l", wrong),
+    () => kv.configure("plain", wrong),
+    () => kv.deleteBucket("plain", wrong),
+    () => kv.documents("docs", wrong),
+    () => kv.bucket("plain", { codec: json(), ...wrong }),
+    () => kv.consistentBucket("strong", { codec: json(), ...wrong }),
+    () => docs.edit("k", wrong),
+    () => kv.connect(wrong),
+  ];
+  for (const call of others)
+    await expect((async () => call())(), String(call)).rejects.toMatchObject(refusal(Object.keys(wrong)[0]!));
+  expect([(await strong.get("k")).value, warnings]).toEqual([{ n: 1 }, []]);
+});
+
+test("I1735: a write refuses a number or a context in place of its options, and a condition that is no flag", async () => {
+  const bucket: any = (await fake()).bucket("b", strings);
+  const { context } = await bucket.put("k", "v");
+  for (const wrong of [60, "EX", context, true])
+    await expect(bucket.put("k", "w", wrong)).rejects.toMatchObject(refusal("takes its options as an object"));
+  const [outcome] = await bucket.putMany([{ key: "k", value: "w", ifAbsent: "yes" }]);
+  expect(outcome.error).toMatchObject(refusal("ifAbsent is true or false"));
+  expect((await bucket.get("k")).value).toBe("v");
+});
+
+test("I1735: options that would have no effect on a bucket's writes are refused", async () => {
+  const kv: any = await fake();
+  const cases: [() => unknown, string][] = [
+    [() => json({ bigInt: true } as object), "did you mean bigint?"],
+    [() => kv.bucket("b", { codec: json(), resolver: 1 }), "did you mean resolve?"],
+    [() => kv.bucket("b", { codec: json(), bigint: true }), "give it to the codec"],
+    [() => kv.bucket("b", { codec: json(), merge: () => 1 }), "did you mean resolve?"],
+    [() => kv.documents("b", { indexes: "byDue" }), "indexes is an object"],
+    [() => kv.documents("b", { ordered: "yes" }), "ordered is true or false"],
+    [() => resolvers.threeWay({ rule: {} } as object), "did you mean rules?"],
+    [() => kv.injectFailure({ operation: "write", how: "timeout" }), "get, put, delete"],
+  ];
+  for (const [call, words] of cases) expect(call, String(call)).toThrow(words);
+  const settings = await kv.configure("b", await kv.configuration("b"));
+  await expect(kv.configure("b", { n: settings.n + 1, ttl: 60 })).rejects.toMatchObject(refusal("replicas"));
+  expect(await kv.configuration("b")).toEqual(settings);
 });
 
 test("limit ends a list, also across pages", async () => {
@@ -87,33 +163,21 @@ test("limit ends a list, also across pages", async () => {
     5, 0, 7,
   ]);
   expect(await collect(kv.conflicts({ limit: 3 }))).toHaveLength(3);
-  expect([await count({ limit: "few" }), warnings.length]).toEqual([7, 1]);
+  await expect(count({ limit: "few" })).rejects.toMatchObject(refusal("limit is a number"));
 });
 
-test("an unknown option gives one warning, and the call goes on", async () => {
-  const kv = await fake();
-  const bucket = kv.bucket("b", { codec: json<number>({ bigInt: true } as object), resolver: 1 } as never);
-  for (const key of "ab") await bucket.put(key, 1, { tiemout: 5, nothing: undefined } as object);
-  expect(await bucket.get("a", { prefix: "a" } as object)).toBeDefined();
-  expect(warnings).toEqual([
-    "the codec ignores bigInt; did you mean bigint?",
-    "bucket() ignores resolver; did you mean resolve?",
-    "put() ignores tiemout; did you mean timeout?",
-    "get() ignores prefix; did you mean to give it to keys() or entries() or range() or watch() or live()?",
+test("a read warns once of an unknown option, unless the option would have changed its result", async () => {
+  const bucket = (await fake()).bucket("b", strings);
+  await bucket.put("a", "v", { nothing: undefined } as object);
+  for (const _ of "12") expect(await bucket.get("a", { tiemout: 5, prefix: "a" } as object)).toBeDefined();
+  expect(await collect(bucket.keys({ ttl: 60 } as object))).toEqual(["a"]);
+  expect(warnings.slice(0, 2)).toEqual([
+    "get() ignores tiemout; did you mean timeout?",
+    "get() ignores prefix; did you mean to give it to keys() or entries() or range() or watch() or subscribe() or count() or live()?",
   ]);
-});
-
-test("a setting or an injected failure that would have no effect gives a warning", async () => {
-  const kv = await fake();
-  const { n } = await kv.configure("b", await kv.configuration("b"));
-  await kv.configure("b", { n: n + 1 } as object);
-  await rejection(kv.configure("b", { consistent: true } as object));
-  kv.injectFailure({ operation: "write" as "put", how: "timeout" });
-  expect(warnings).toEqual([
-    `configure() ignores n; every bucket of this cluster has ${n} replicas`,
-    "configure() ignores consistent; did you mean consistency?",
-    "injectFailure() ignores the operation write; use one of get, put, delete, list, commit, watch",
-  ]);
+  await expect(collect(bucket.keys({ startsWith: "b" } as object))).rejects.toMatchObject(refusal("mean prefix?"));
+  await expect(collect(bucket.keys({ start: "b" } as object))).rejects.toMatchObject(refusal("give it to range()"));
+  await expect(bucket.get("a", { consistent: true } as object)).rejects.toMatchObject(refusal("did you mean r?"));
 });
 
 test("a merge refuses JSON above the limit of nesting, and names the key", async () => {
@@ -123,23 +187,6 @@ test("a merge refuses JSON above the limit of nesting, and names the key", async
   const error = await rejection(kv.bucket("b", { codec: json<object>(), resolve: resolvers.fields() }).get("deep"));
   expect(String(error)).toMatch(/b\/deep.*nested more than 256 levels/);
 });
-
-test.each(["start", "end", "reverse", "ordered", "mergePatch"])(
-  "%s is checked only by the calls that have it",
-  async (name) => {
-    const kv = await fake();
-    const options = { [name]: 0 } as object;
-    const bucket = kv.bucket("b", { ...strings, ...options });
-    await bucket.put("k", "v", options);
-    expect(await collect(bucket.keys(options))).toEqual(["k"]);
-    expect(warnings).toContainEqual(expect.stringContaining(`keys() ignores ${name}`));
-    const own = async () => {
-      if (name === "ordered") return kv.consistentBucket("c", { codec: text(), ...options });
-      return name === "mergePatch" ? bucket.patch("k", [], options) : collect(bucket.collection("k").range(options));
-    };
-    expect(String(await rejection(own()))).toMatch(new RegExp(`${name} is .*, not 0`));
-  },
-);
 
 test("null stands for nothing where it did in 0.1.0", async () => {
   const kv = await fake();
@@ -159,33 +206,20 @@ test("a prefix that is longer than any key lists no keys, as in 0.1.0", async ()
   await kv.configure("b", { ordered: true });
   const bucket = kv.bucket("b", strings);
   const longest = "k".repeat(4096);
-  await bucket.put(longest, "v", { prefix: `${longest}k` } as object);
+  await bucket.put(longest, "v");
   expect(await collect(bucket.keys({ prefix: longest }))).toEqual([longest]);
   for (const prefix of [`${longest}k`, longest.repeat(1000)])
     expect(await collect(bucket.keys({ prefix }))).toEqual([]);
 });
 
-test("an entry's sort that is no string is ignored as in 0.1.0, unless the bucket is ordered (I436)", async () => {
+test("an entry's sort that is no string is refused (I436)", async () => {
   const kv = await fake();
-  await kv.configure("ordered", { ordered: true });
   const rows = [3, null, "s"].map((sort) => ({ key: String(sort), value: "v", sort: sort as never }));
-  const plain = kv.bucket("plain", strings);
-  const ordered = kv.bucket("ordered", strings);
-  expect((await plain.putMany(rows)).map(({ ok }) => ok)).toEqual([true, true, false]);
-  expect((await collect(plain.keys())).toSorted()).toEqual(["3", "null"]);
-  expect((await ordered.putMany(rows)).map(({ ok }) => ok)).toEqual([false, false, true]);
-});
-
-test("a program's own name, token, expires and explain stop no call that lacks such an option", async () => {
-  const kv = await fake();
-  const own = { name: 5, token: "abc" } as object;
-  const all = { ...own, expires: "soon", explain: "why" } as object;
-  const bucket = kv.bucket("b", { ...strings, ...all });
-  await bucket.put("k", "v", own);
-  await bucket.update("k", (value) => `${value}!`, { ...own, expires: "soon" } as object);
-  expect(await bucket.get("k", { ...own, expires: "soon" } as object)).toMatchObject({ value: "v!" });
-  expect(await collect(bucket.keys(all))).toEqual(["k"]);
-  expect(String(await rejection(bucket.put("k", "v", all)))).toContain("b/k: an expiry is");
+  expect((await kv.bucket("b", { ...strings, ordered: true }).putMany(rows)).map(({ ok }) => ok)).toEqual([
+    false,
+    false,
+    true,
+  ]);
 });
 
 test("the expiry of a read that is spread into a write yields to the program's ttl", async () => {

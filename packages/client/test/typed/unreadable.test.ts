@@ -208,7 +208,7 @@ describe.each(kinds)("a repair in %s", (kind) => {
     // Only `kv.bucket` has and needs this context.
     const { context } = error!;
     expect(context !== undefined).toBe(kind === "bucket");
-    await ada.put("a", milk, { context });
+    await ada.put("a", milk, context === undefined ? {} : { context });
     await ada.delete("b");
     expect([parsed(await stored("a")), await stored("b")]).toEqual([[milk], []]);
     expect(await ada.range().toArray()).toMatchObject([

@@ -1,7 +1,7 @@
 /** Loaders share a cluster without filling its queues. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { PacedTransport } from "../../src/transports/paced.js";
-import type { Transport } from "../../src/transports/transport.js";
+import type { Transport } from "../../src/port/transport.js";
 
 const MIB = 1024 * 1024;
 const value = new Uint8Array(MIB);

@@ -73,7 +73,7 @@ describe.each(["destroy", "disconnect"] as const)("I1507: after %s in an outage"
     await until(() => ada.requests.length > count);
     if (leave === "destroy") ada.provider.doc.destroy();
     ada.fail(undefined);
-    await expect.poll(room.loaded, PATIENT).toBe("a");
+    await expect.poll(() => room.loaded(), PATIENT).toBe("a");
     await ada.kv.close();
     expect(ada.errors).toEqual([]);
   });
@@ -100,7 +100,7 @@ test("I1508: when the page ends, all changes are handed to the client in the sam
     for (let turn = 0; turn < 50; turn++) await Promise.resolve();
     expect(ada.requests.filter(isUpdate)).toHaveLength(at + 1);
   }
-  await expect.poll(room.loaded, PATIENT).toBe("ab");
+  await expect.poll(() => room.loaded(), PATIENT).toBe("ab");
   ada.fail(OFFLINE);
 });
 

@@ -3,9 +3,9 @@ import { bytes, UnreachableError } from "@kvorum/client";
 import { KvorumProvider, loadDoc, type ProviderOptions } from "@kvorum/client/yjs";
 import { expect, onTestFinished } from "vitest";
 import * as Y from "yjs";
-import { Kvorum } from "../../src/kvorum.js";
+import { Kvorum } from "../../src/handles/kvorum.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import { TransportAround } from "../../src/transports/around.js";
+import { TransportAround } from "../../src/port/around.js";
 import { OwnWritesTransport } from "../../src/transports/own-writes.js";
 
 export const BUCKET = "texts";

@@ -1,5 +1,6 @@
 /** The bar: where the user is, whether a member is down, and which node answers. */
 import { cluster, isStale } from "../data/live.js";
+import { signOut, token, tokenName } from "../data/token.js";
 import { pages, type Page } from "../pages/index.js";
 import { Icon } from "../parts/icon.js";
 import { Mark } from "../parts/mark.js";
@@ -27,6 +28,7 @@ export function Bar({ current }: { readonly current: Page }) {
         <FindKey />
         <Whereabouts />
         <Who />
+        <SignedIn />
       </div>
     </header>
   );
@@ -60,6 +62,19 @@ function Insecure({ members }: { readonly members: readonly string[] }) {
   return (
     <span class="alarm" title={why}>
       <Icon shape="bad" /> <span>Insecure</span>
+    </span>
+  );
+}
+
+function SignedIn() {
+  return token === "" ? null : (
+    <span class="signed-in">
+      <span class="cut" title="The name of your token">
+        {tokenName}
+      </span>
+      <button type="button" class="link" onClick={signOut}>
+        Sign out
+      </button>
     </span>
   );
 }

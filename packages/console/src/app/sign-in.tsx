@@ -5,6 +5,7 @@ import { Icon } from "../parts/icon.js";
 const errors = {
   refused: "The cluster does not accept this token. It may be incomplete, expired, revoked, or from another cluster.",
   malformed: "This is not a token. Tokens begin with kvorum_ and have no spaces or quotation marks.",
+  unchecked: "The node is not responding, so the token could not be checked. Try again.",
 } as const;
 
 export function SignIn() {
@@ -12,7 +13,7 @@ export function SignIn() {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const token = new FormData(event.currentTarget as HTMLFormElement).get("token");
-    if (typeof token === "string") signIn(token.trim());
+    if (typeof token === "string") void signIn(token.trim());
   };
   return (
     <form class="sign-in" onSubmit={submit}>
@@ -20,7 +21,7 @@ export function SignIn() {
       {why === "ended" && <p role="status">Your token has expired or was revoked. Sign in with another one.</p>}
       <label for="token">Token</label>
       <input id="token" name="token" type="password" autocomplete="current-password" required />
-      {(why === "refused" || why === "malformed") && (
+      {(why === "refused" || why === "malformed" || why === "unchecked") && (
         <p class="trouble" role="alert">
           <Icon shape="bad" /> <span>{errors[why]}</span>
         </p>

@@ -24,6 +24,8 @@ export interface Notice extends Undoable {
 }
 
 const STORED = "kvorum-last-decision";
+/** The only reason for which a decision that was just made can't be undone. */
+const CONCURRENT = "It can't be undone, because it was concurrent with another write, which was kept.";
 
 export const notice = signal<Notice | undefined>(storedNotice());
 
@@ -67,8 +69,9 @@ export function tell(undoable: Undoable): void {
 }
 
 /** As {@link tell}, for a decision that the node has recorded. */
-export function tellDecided(done: string, decision: DecisionName): void {
-  notice.value = noticeOf(done, decision, Date.now());
+export function tellDecided(done: string, decision: DecisionName & { readonly undoable?: boolean }): void {
+  if (decision.undoable === false) tell({ done: `${done} ${CONCURRENT}` });
+  else notice.value = noticeOf(done, decision, Date.now());
 }
 
 export async function undoLast(): Promise<void> {

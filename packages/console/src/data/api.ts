@@ -1,6 +1,6 @@
 /** Requests to the node that served the page. An answer that is an error becomes an {@link ApiError}, with the node's own words. */
 import { signal } from "@preact/signals";
-import { forPeople } from "./for-people.js";
+import { forPeople, SAVED_BEFORE } from "./for-people.js";
 import type { KeyName } from "./names.js";
 import { needsToken, noteResponse, token } from "./token.js";
 
@@ -11,6 +11,8 @@ export interface Problem {
   readonly detail: string;
   /** Whether a failed write may still take effect. */
   readonly effect?: "none" | "unknown" | undefined;
+  /** For `bad-value`: what is wrong with the value, by JSON Pointer. */
+  readonly issues?: readonly { readonly path: string; readonly message: string }[] | undefined;
 }
 
 export class ApiError extends Error {
@@ -18,6 +20,10 @@ export class ApiError extends Error {
     super(problem.detail);
     this.name = "ApiError";
   }
+}
+
+export function hasCode(error: unknown, code: string): boolean {
+  return error instanceof ApiError && error.problem.code === code;
 }
 
 /** The error of a write, which first says whether the write took effect. */
@@ -77,8 +83,7 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
   for (const [name, value] of Object.entries(query))
     if (value !== undefined && value !== "") url.searchParams.set(name, String(value));
   const signals = [...(ask.signal ? [ask.signal] : []), ...(timeoutMs > 0 ? [AbortSignal.timeout(timeoutMs)] : [])];
-  const sent = token.peek();
-  const authorization: Record<string, string> = sent === "" ? {} : { Authorization: `Bearer ${sent}` };
+  const authorization: Record<string, string> = token === "" ? {} : { Authorization: `Bearer ${token}` };
   const isChange = method !== "GET" && method !== "HEAD";
   const writer: Record<string, string> =
     isChange && userName.value !== "" ? { "Kvorum-Writer": encodeURIComponent(userName.value) } : {};
@@ -99,7 +104,7 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
     const detail = `${location.host} is not responding`;
     throw new ApiError({ code: "unreachable", status: 0, detail, effect: "unknown" });
   }
-  noteResponse(sent, answer.status);
+  noteResponse(answer.status);
   if (answer.ok || answer.status === 300 || answer.status === 304 || statuses.includes(answer.status)) return answer;
   throw new ApiError(await problemOf(answer));
 }
@@ -116,8 +121,15 @@ export function get<T>(to: string, options: Ask = {}): Promise<T> {
 async function problemOf(answer: Response): Promise<Problem> {
   const text = await answer.text();
   try {
-    const { type, detail, effect } = JSON.parse(text) as { type: string; detail: string; effect?: "none" | "unknown" };
-    return { code: type.replace(/^urn:kvorum:/, ""), status: answer.status, detail: forPeople(detail), effect };
+    const { type, detail, effect, issues } = JSON.parse(text) as Problem & { type: string };
+    const code = type.replace(/^urn:kvorum:/, "");
+    return {
+      code,
+      status: answer.status,
+      detail: code === "context-used" ? SAVED_BEFORE : forPeople(detail),
+      effect,
+      issues,
+    };
   } catch {
     return { code: "unknown", status: answer.status, detail: `${answer.status} ${answer.statusText}` };
   }

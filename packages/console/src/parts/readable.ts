@@ -23,6 +23,11 @@ export function isJson(text: string): boolean {
   }
 }
 
+/** Not the types of JSON Lines and of JSON sequences, whose values hold many documents. */
+export function isJsonType(contentType: string): boolean {
+  return /[/+]json\s*(;|$)/i.test(contentType);
+}
+
 function isOneLine(text: string): boolean {
   return /^[{[]/.test(text) && !text.trimEnd().includes("\n") && isJson(text);
 }

@@ -22,15 +22,13 @@ export interface AccessControl extends Authorizer {
   members: () => readonly { readonly instance: number; readonly address: string | undefined }[];
   /**
    * Runs the token change `make`, and reports success once a majority of the members have stored it. With `isUrgent`,
-   * the change is made even if no majority can be reached. `novelty` names a feature that the change introduces and
-   * that all members must support. The node sets this when it is composed.
+   * the change is made even if no majority can be reached. The node sets this when it is composed.
    */
   onQuorum: <T>(
     make: (done: Reply<T>) => void,
     reply: Reply<T>,
     rules: {
       readonly isUrgent?: boolean;
-      readonly novelty?: string | undefined;
       readonly requester?: Requester | undefined;
     },
   ) => void;

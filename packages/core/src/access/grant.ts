@@ -178,7 +178,7 @@ export function coverageOf({ bucket, buckets, key, keys, prefix, prefixes, right
 
 /**
  * Whether an entry of a grant's `allow` list names several buckets, keys or prefixes as a list, rather than a single
- * one. Release 0.4 rejects a grant with such an entry.
+ * one.
  */
 export function hasList({ buckets, keys, prefixes }: GrantListEntry): boolean {
   return (buckets ?? keys ?? prefixes) !== undefined;

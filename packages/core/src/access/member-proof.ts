@@ -40,9 +40,9 @@ export function memberProof(primitives: Primitives, key: Uint8Array, { opener, a
 }
 
 /**
- * The keyed hash with which a member of an older release proves, at the start of a connection, that it has the
- * cluster's member key. Such a release sends no *challenge*: the fresh random bytes that make a proof valid for one
- * connection only. So this proof is the same on every connection of a process, and whoever receives it can replay it.
+ * The keyed hash with which a member proves that it has the cluster's member key, if it has not heard yet that the other
+ * side can check a *challenge*: the fresh random bytes that make a proof valid for one connection only. So this proof is
+ * the same on every connection of a process, and whoever receives it can replay it.
  * It is therefore accepted only from members that have not announced that they support challenges.
  */
 export function oldProof(primitives: Primitives, key: Uint8Array, greeting: Greeting): string {

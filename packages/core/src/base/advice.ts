@@ -1,6 +1,7 @@
 /**
  * All advice that mentions a step which can lose data: an empty data directory, the removal of a member, the deletion of
- * a linked bucket, or `reinstate` (I1530). Each text says what may exist nowhere else, and names the safe step first.
+ * a linked bucket, resuming a stopped link, or `reinstate` (I1530). Each text says what may exist nowhere else, and names
+ * the safe step first.
  * `test/advice.test.ts` fails if another file of the source gives such advice.
  */
 import { operands, quoted } from "./shell.js";
@@ -99,6 +100,18 @@ export const advice = {
     `Start ${name} again: its disk may hold writes that exist nowhere else. Only if it is lost, accept that with --lose-writes (loseWrites=true).`,
 
   // ── Advice to operators about linked sites ──
+
+  /**
+   * The first advice at a site that was restored from a backup, and has the original's link `name`. Only the operator
+   * knows whether it replaces the original. The text is followed by the command that resumes the link.
+   */
+  restoredSite: (name: string): string =>
+    `If this is a copy for staging or tests, run \`kvorum link remove ${operands(name)}\` here: a resumed link would ` +
+    "overwrite and delete keys at the other site, which may exist nowhere else. Only if this cluster replaces the original,",
+  /** The same for a link that has stopped for another reason, where either site may be the copy. */
+  copiedSite:
+    "If one site is a copy for staging or tests, remove the link at that copy: a resumed link would overwrite and " +
+    "delete keys at the real site, which may exist nowhere else. Otherwise,",
 
   /**
    * Advice on how to make one of two linked sites discard its linked buckets, and copy them from the other site again.

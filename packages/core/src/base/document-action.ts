@@ -11,6 +11,3 @@
  */
 export const documentActions = ["put", "update", "patch", "decide", "touch"] as const;
 export type DocumentAction = (typeof documentActions)[number];
-
-/** The earlier releases whose clients merge a document's versions differently from the current client. */
-export type OlderRelease = "0.3" | "0.4" | "0.5";

@@ -35,6 +35,8 @@ export const failureCodes = [
   "majority-lost",
   "bucket-linked",
   "link-refused",
+  "bad-value",
+  "subscription-ended",
 ] as const;
 
 export type FailureCode = (typeof failureCodes)[number];
@@ -43,34 +45,23 @@ export type FailureCode = (typeof failureCodes)[number];
 export type Effect = "none" | "unknown";
 
 /**
- * Distinguishes failures with the same code, where a program acts on the difference.
+ * Distinguishes failures with the same code, where a program acts on the difference. Append only: the wire encodes
+ * them by position.
  *
  * - `other-call`: two requests with the same idempotency key have both claimed to be its first attempt.
  * - `needs-versions`: the write has a condition that only a strongly consistent bucket can honour.
- * - `not-an-update`: a write of a document says that its client has skipped the read, and has started from a value in
- *   its own memory. Only a write that says it is an `update` may do that, and this write is of another kind.
  * - `user-share`: the node is not overloaded, but the user whom the request's grant names has used up their per-user
  *   limit on this node. The client does not switch to another node.
  */
-export type FailureReason = "other-call" | "needs-versions" | "not-an-update" | "user-share";
+export const failureReasons = ["other-call", "needs-versions", "user-share"] as const;
+export type FailureReason = (typeof failureReasons)[number];
 
-/**
- * A failure's `reason` lets a program tell apart failures with the same code, but the wire has no field for it. So a
- * failure whose error text (`detail`) begins with this text gets the reason `user-share`, and the text must not change.
- */
-export const USER_SHARE = "this user's share of the node is used up: ";
-
-/**
- * A failure's `reason` lets a program tell apart failures with the same code, but the wire has no field for it. So a
- * failure whose error text (`detail`) is one of these texts gets the corresponding reason, and the texts must not
- * change (wire/failure-codec.ts).
- */
-export const reasonTexts = {
-  "other-call": "this idempotency key was used for another call",
-  "needs-versions":
-    "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context",
-  "not-an-update": "only an update can start from a remembered value",
-} as const;
+/** What is wrong with one part of a value. */
+export interface Issue {
+  /** A JSON Pointer. */
+  readonly path: string;
+  readonly message: string;
+}
 
 export interface Failure {
   readonly code: FailureCode;
@@ -87,6 +78,8 @@ export interface Failure {
    */
   readonly members?: number;
   readonly retryAfterMs?: number;
+  /** For `bad-value`. */
+  readonly issues?: readonly Issue[];
   /** The path of the request through the cluster, if the client asked for it. */
   readonly trace?: Trace;
 }

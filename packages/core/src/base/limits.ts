@@ -131,11 +131,6 @@ export const sharedLimits = {
   /** The longest timeout that a request can set. */
   requestTimeoutMaxMs: 120_000,
   /**
-   * The longest time for which a backup pauses transaction commits, streams and table changes, which it does if some
-   * members run release 0.2.0. It is shorter than a request's timeout, so that paused transactions still commit.
-   */
-  backupPauseMs: 3_000,
-  /**
    * A cluster backup begins with three rounds of messages, in which the members take their snapshots. This is how long
    * a member may take to respond in each round. A slower member is left out of that attempt.
    */
@@ -201,6 +196,11 @@ export const sharedLimits = {
   watchWaitMs: 5_000,
   /** The maximum nesting depth of JSON that Kvorum imports, compares or merges. A plain put stores any bytes. */
   jsonDepthMax: 256,
+  /** The maximum length of a number in a document, and its largest exponent. Parsers of other languages fail far above them. */
+  numberCharsMax: 2_048,
+  numberExponentMax: 9_999,
+  /** The maximum size of a bucket's schema, as compact JSON. */
+  schemaBytesMax: 32 * 1024,
   /** The maximum size of a bucket's merge rules, as JSON. */
   mergeRulesBytesMax: 3072,
   /** The maximum number of secondary indexes per bucket. */
@@ -302,6 +302,12 @@ export const limits = /* @__PURE__ */ (() =>
     overwrittenBytesMax: 128 * 1024 * 1024,
     /** How much a node adds per second, at most, to its history of overwritten or discarded values. */
     overwrittenBytesPerSecond: 256 * 1024,
+    /** How long a node remembers a purge, for the members that have missed it. */
+    purgeMemoryMs: 30 * 24 * 3_600_000,
+    /** The most purges that a node remembers. Beyond that, it forgets those that it has known longest. */
+    purgesMax: 50_000,
+    /** How often a node gossips that it has new purges, and fetches those of others if it has a history or hints. */
+    purgeIntervalMs: 10_000,
 
     /** Keys with more siblings are counted in a metric. */
     siblingsWarn: 25,
@@ -779,10 +785,10 @@ export const limits = /* @__PURE__ */ (() =>
     /** The maximum size of a bound in a range query or an index query, including its key. */
     boundBytesMax: 64 * 1024,
     /**
-     * How many distinct elements of an array, or fields of an object, are indexed per document by a `*` in an index's
-     * path. Queries do not find the remaining ones.
+     * The total size of one document's entries in one index. A `*` in the index's path gives an entry for each distinct
+     * element, and each entry repeats the document's key. Queries do not find the elements beyond the limit.
      */
-    indexElementsMax: 256,
+    indexDocumentBytesMax: 16 * 1024 * 1024,
     /**
      * The status report of a secondary index says, for each of the index's paths, how many documents have a value
      * there. It counts them in a sample of at most this many documents.

@@ -1,6 +1,21 @@
 /** Functions that the core needs and plain ES2023 lacks. The runtime supplies them. */
 import type { TextCodec } from "./bytes.js";
-import type { Outcome } from "./failure.js";
+import type { Issue, Outcome } from "./failure.js";
+
+/** A part of a value that its bucket does not allow. */
+export interface Violation extends Issue {
+  /** The same for the same violation in two values, even if its element has moved. Without it, no edit may keep it. */
+  readonly kind?: string;
+  /** How far a number or a size is beyond its bound. */
+  readonly excess?: number;
+}
+
+/** Schemas and values are JSON text. */
+export interface SchemaValidator {
+  /** Why the schema cannot be enforced, or undefined if it can. */
+  problemOf(schema: string): string | undefined;
+  violationsOf(schema: string, json: string): readonly Violation[];
+}
 
 export interface Primitives {
   readonly text: TextCodec;
@@ -18,6 +33,8 @@ export interface Primitives {
    * all computations run synchronously.
    */
   readonly offload?: Offload | undefined;
+  /** Without it, no bucket can get a schema. */
+  readonly schemas?: SchemaValidator | undefined;
   /**
    * Called when a piece of work on a value, such as a patch or a merge, has thrown an unexpected error, so that the
    * error can be logged. `name` says which kind of work it was.

@@ -46,7 +46,7 @@ export const TICK_MS = 20;
  */
 export const SILENT_MS = 700;
 /**
- * The status that is assumed for a peer which runs an earlier release, and so includes none in its responses to pings.
+ * The status that is assumed for a peer whose response to a ping has none.
  */
 export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
 
@@ -118,6 +118,8 @@ export class Promptness {
    * Whether this process has judged the peer slow itself, as opposed to the peer reporting that others find it slow.
    */
   isFoundSlow = false;
+  /** Set while a third of the peers are slow. Roles would then mostly move between those, so none loses its own. */
+  isOneOfMany = false;
   /**
    * When this process last sent the peer a request whose response time it measured. The peer is pinged only for a while
    * after this time or `suspectedAtMs`.
@@ -169,8 +171,18 @@ export class Promptness {
     private readonly watch: () => void,
   ) {}
 
-  get isSlow(): boolean {
+  /** Whether the peer has the verdict *slow*, from this process or by its own report. */
+  get isJudgedSlow(): boolean {
     return this.isFoundSlow || this.#saysSlow;
+  }
+
+  get isSlow(): boolean {
+    return this.isJudgedSlow && (!this.isOneOfMany || this.isSilent);
+  }
+
+  /** Whether the peer was judged slow and has not recovered, but still responds. */
+  get isLimping(): boolean {
+    return this.isJudgedSlow && this.#promptMs < RECOVERED_MS && !this.isSilent;
   }
 
   get isSilent(): boolean {
@@ -360,7 +372,12 @@ export class Promptness {
 
   pingIfDue(nowMs: number): void {
     const isWanted = this.#wantsPing || this.#isSuspect(nowMs);
-    const everyMs = this.#lateMs > 0 && !this.isSlow ? 0 : this.#wantsPing && !this.isAwaited ? TICK_MS : PING_EVERY_MS;
+    const everyMs =
+      this.#lateMs > 0 && !this.isSlow && !this.isFoundSlow
+        ? 0
+        : this.#wantsPing && !this.isAwaited
+          ? TICK_MS
+          : PING_EVERY_MS;
     if (this.#ping !== undefined) this.#isDoubted ||= isWanted;
     else if (isWanted && nowMs - this.#pingedAtMs >= everyMs) this.#send(nowMs, true);
     this.#wantsPing = false;
@@ -389,7 +406,8 @@ export class Promptness {
   }
 
   #isSuspect(nowMs: number): boolean {
-    const hasSigns = this.rank > 0 || this.#lateMs > 0 || this.#unansweredMs !== undefined;
+    const hasSigns =
+      this.isLate || this.isFoundSlow || this.#saysSlow || this.#lateMs > 0 || this.#unansweredMs !== undefined;
     return hasSigns || nowMs - this.suspectedAtMs < SUSPECT_MS;
   }
 

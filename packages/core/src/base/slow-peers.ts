@@ -111,7 +111,10 @@ export class SlowPeers {
       this.usedAtMs = Math.max(this.usedAtMs, peer.usedAtMs);
       this.#watchUntilMs = Math.max(this.#watchUntilMs, this.usedAtMs + WATCH_MS, peer.suspectedAtMs + WATCH_MS);
     }
+    const limping = watched.filter(({ isLimping }) => isLimping).length;
+    const areMany = limping >= 2 && 3 * limping >= this.#options.peers().length;
     for (const peer of watched) {
+      peer.isOneOfMany = areMany;
       const isIdle = nowMs > this.#watchUntilMs && !peer.isAwaited && !peer.isTimed;
       if (this.#isStopped || peer.line.isDown() || isIdle) peer.forget();
       else {

@@ -15,6 +15,7 @@ import {
 } from "./conditions.js";
 import type { Occasion, RegisterFunction, RegisterStep } from "./operation.js";
 import { readValue, writeValue, type Content, type Value } from "./register.js";
+import type { Demands } from "../merging/write/value-check.js";
 
 const EXPIRY_BYTES = 6;
 
@@ -72,15 +73,16 @@ export interface Patching extends Write {
   /** Whether an existing value keeps its own expiry, instead of getting the one in `value`. */
   readonly keepsExpiry: boolean;
   readonly valueBytesMax: number;
+  readonly demands?: Demands | undefined;
 }
 
 export const PATCH: RegisterFunction<Patching> = {
   name: "patch",
   apply: (content, patching, occasion) =>
     obstacleTo(content, patching.condition) ?? patched(content, patching, occasion),
-  workOn: (content, { condition, patch, valueBytesMax }) =>
+  workOn: (content, { condition, patch, valueBytesMax, demands }) =>
     obstacleTo(content, condition) === undefined
-      ? { computation: PATCH_VALUE, input: { patch, old: content.value, valueBytesMax } }
+      ? { computation: PATCH_VALUE, input: { patch, old: content.value, valueBytesMax, demands } }
       : undefined,
   replaces: ({ condition }) => onlyVersion(condition),
   write(writer, patching) {
@@ -102,7 +104,18 @@ export const PATCH: RegisterFunction<Patching> = {
   },
 };
 
-export const clientFunctions: readonly RegisterFunction<unknown>[] = [READ, WRITE, TOUCH, PATCH];
+/** A patch in a bucket with a schema, which the call takes along to the proposer. */
+export const CHECKED_PATCH: RegisterFunction<Patching> = {
+  ...PATCH,
+  name: "checked-patch",
+  write(writer, patching) {
+    PATCH.write(writer, patching);
+    writer.string(patching.demands?.schema ?? "");
+  },
+  read: (reader) => ({ ...PATCH.read(reader), demands: { rules: {}, schema: reader.string() } }),
+};
+
+export const clientFunctions: readonly RegisterFunction<unknown>[] = [READ, WRITE, TOUCH, PATCH, CHECKED_PATCH];
 
 /**
  * Encodes the value's expiry as the write's result, which is kept in its receipt. A retry with a TTL computes a later
@@ -136,10 +149,10 @@ function patched(
   patching: Patching,
   { ballot, primitives, computed }: Occasion,
 ): RegisterStep {
-  const { patch, keepsExpiry, valueBytesMax } = patching;
+  const { patch, keepsExpiry, valueBytesMax, demands } = patching;
   const result =
     (computed as Outcome<Pick<Value, "bytes" | "contentType">> | undefined) ??
-    PATCH_VALUE.run({ patch, old, valueBytesMax }, primitives);
+    PATCH_VALUE.run({ patch, old, valueBytesMax, demands }, primitives);
   if (!result.ok) return { kind: "refused", failure: result.failure };
   const { bytes, contentType } = result.value;
   const { expiresAtMs } = keepsExpiry && old !== undefined ? old : patching.value;

@@ -2,6 +2,8 @@
  * The keys that the sending site has read from its members' change feeds, and that the other site has not confirmed
  * yet. A key has *crossed* once the other site has stored it. Keys cross in any order, but a feed's cursor moves past a
  * page of entries only when all keys of that page and of all earlier pages have crossed (I647).
+ *
+ * A subscription uses the same backlog, with its workers in the place of the other site.
  */
 import { isRefusal } from "./arrival.js";
 import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "./feed.js";
@@ -133,6 +135,8 @@ export interface BatchRule {
    * lacks them. This is how many bytes those further keys may take.
    */
   readonly askedBytes: number;
+  /** The most keys in the batch, if that is fewer than a link allows. */
+  readonly keys?: number;
 }
 
 /** The bytes that each key takes in a link's `offer` message in addition to its id, for its digest and size. */
@@ -153,12 +157,19 @@ export class Backlog {
   readonly #waiting = new Map<string, WaitingKey>();
   readonly #crossing = new Set<WaitingKey>();
   readonly #crossingDigests = new Set<bigint>();
+  /** The names of the keys in `#crossing`, if a key may be there only once at a time. */
+  readonly #crossingNames: Set<string> | undefined;
   /**
    * The digests of states that the other site is known to have, in a newer and an older generation. Every owner of a
    * key lists the same state in its feed, and this avoids offering it more than once.
    */
   #known = [new Set<bigint>(), new Set<bigint>()] as const;
   keysMax: number = linkLimits.backlogKeys.most;
+
+  /** With `isExclusive`, a key that has changed again is not taken while its earlier state is still crossing. */
+  constructor({ isExclusive = false } = {}) {
+    this.#crossingNames = isExclusive ? new Set() : undefined;
+  }
 
   get size(): number {
     return this.#waiting.size + this.#crossing.size;
@@ -191,7 +202,7 @@ export class Backlog {
     const { reached } = feed.read;
     const page = feed.begin(cursor, completeMs);
     for (const [at, { number, id, digest, bytes }] of entries.entries()) {
-      if (this.#isKnown(digest) || (feed.resumed.spans !== undefined && hasPassed(feed.resumed, number))) continue;
+      if (this.isKnown(digest) || (feed.resumed.spans !== undefined && hasPassed(feed.resumed, number))) continue;
       page.open++;
       const name = String.fromCharCode.apply(undefined, id as unknown as number[]);
       this.#put({
@@ -224,7 +235,7 @@ export class Backlog {
       if (key.isAsked && (!mayAsk || key.isWanted)) continue;
       if (key.isAsked) askedBytes += offerBytesOf(key);
       else bytes += more;
-      if (keys.push(key) === linkLimits.batchKeysMax) break;
+      if (keys.push(key) === (rule.keys ?? linkLimits.batchKeysMax)) break;
     }
     for (const key of keys) this.#launch(key);
     return keys;
@@ -253,16 +264,27 @@ export class Backlog {
    */
   *#due(nowMs: number): Generator<WaitingKey> {
     for (const key of this.#waiting.values()) {
-      if (key.namings.every(({ digest }) => this.#isKnown(digest))) {
-        this.#waiting.delete(key.name);
-        this.crossed(key, []);
-      } else if (key.dueMs <= nowMs && !key.namings.every(({ digest }) => this.#crossingDigests.has(digest))) yield key;
+      if (this.#dropIfKnown(key) || key.dueMs > nowMs || this.#crossingNames?.has(key.name) === true) continue;
+      if (!key.namings.every(({ digest }) => this.#crossingDigests.has(digest))) yield key;
     }
+  }
+
+  /** Removes the waiting keys whose states have crossed meanwhile. Taking keys does that too. */
+  dropKnown(): void {
+    for (const key of this.#waiting.values()) this.#dropIfKnown(key);
+  }
+
+  #dropIfKnown(key: WaitingKey): boolean {
+    if (!key.namings.every(({ digest }) => this.isKnown(digest))) return false;
+    this.#waiting.delete(key.name);
+    this.crossed(key, []);
+    return true;
   }
 
   #launch(key: WaitingKey): void {
     this.#waiting.delete(key.name);
     this.#crossing.add(key);
+    this.#crossingNames?.add(key.name);
     for (const { digest } of key.namings) this.#crossingDigests.add(digest);
   }
 
@@ -335,10 +357,12 @@ export class Backlog {
   }
 
   #land(key: WaitingKey): void {
-    if (this.#crossing.delete(key)) for (const { digest } of key.namings) this.#crossingDigests.delete(digest);
+    if (!this.#crossing.delete(key)) return;
+    this.#crossingNames?.delete(key.name);
+    for (const { digest } of key.namings) this.#crossingDigests.delete(digest);
   }
 
-  #isKnown(digest: bigint): boolean {
+  isKnown(digest: bigint): boolean {
     return this.#known[0].has(digest) || this.#known[1].has(digest);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Each member numbers the changes of its records in linked buckets. Its change *feed* lists each key once, under the
- * number of the key's last change. Another site's *position* says how far it has replicated: it has one cursor for each
- * member and bucket (decision 85).
+ * Each member numbers the changes of its records in buckets that a link or a subscription follows. Its change *feed*
+ * lists each key once, under the number of the key's last change. A follower's *position* says how far it has got: it
+ * has one cursor for each member and bucket (decisions 85 and 114).
  */
 import { fields, mapped, string, u32, u48, unsent, type Field, type ValueOf } from "../wire/fields.js";
 import { covers, united, type Span } from "./spans.js";
@@ -11,6 +11,30 @@ import { covers, united, type Span } from "./spans.js";
  * bits are a counter within that start.
  */
 export type FeedNumber = bigint;
+
+/**
+ * Why a record has got its number, which is stored as the number's remainder by four. Links treat all causes alike.
+ * - `change`: the key has a new state.
+ * - `backfill`: the state is older than the bucket's first follower.
+ * - `expiry`: one of the state's values has expired.
+ * - `repeat`: a subscription must deliver the state again, even if it has done so before.
+ */
+export const feedCauses = ["change", "backfill", "expiry", "repeat"] as const;
+export type FeedCause = (typeof feedCauses)[number];
+const CAUSES = 4n;
+
+export function causeOf(number: FeedNumber): FeedCause {
+  return feedCauses[Number(number % CAUSES)] as FeedCause;
+}
+
+export function numberAfter(end: FeedNumber, cause: FeedCause): FeedNumber {
+  return end - (end % CAUSES) + CAUSES + BigInt(feedCauses.indexOf(cause));
+}
+
+/** How many numbers a member has assigned after `after`, up to `last`, if it has not restarted in between. */
+export function numbersBetween(after: FeedNumber, last: FeedNumber): number {
+  return Number(last / CAUSES - after / CAUSES);
+}
 
 export const feedNumber: Field<FeedNumber> = {
   write(writer, number) {

@@ -25,8 +25,8 @@ export function encodeMessage(text: TextCodec, message: LinkMessage): Uint8Array
 }
 
 /**
- * Splits a message into frames of about `frameBytes`. A slow connection needs short frames, because release 0.3 and
- * some proxies count only a complete frame as a sign of life.
+ * Splits a message into frames of about `frameBytes`. A slow connection needs short frames, because some
+ * proxies count only a complete frame as a sign of life.
  */
 export function framesOf(text: TextCodec, message: LinkMessage, frameBytes = Infinity): Uint8Array[] {
   const bytes = encodeMessage(text, message);

@@ -1,6 +1,5 @@
 /** The messages between two linked sites. Both ends send and receive in the same way (docs/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
-import { readList, writeList } from "../wire/codec-parts.js";
 import {
   blob,
   fields,
@@ -14,21 +13,25 @@ import {
   type Field,
   type ValueOf,
 } from "../wire/fields.js";
+import { OLDEST_PROTOCOL, PROTOCOL_VERSION } from "../wire/protocol.js";
+import { cursorList, endingWithSpans } from "./cursor-codec.js";
 import { directoryLimits, readTold, writeTold } from "./directory.js";
-import { feedCursor, feedNumber, type Cursor } from "./feed.js";
 import { linkLimits } from "./limits.js";
-import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting } from "./pairing.js";
+import { WIDE } from "./narrowing.js";
+import { EMPTY_GREETING, haltStates, type Greeting } from "./pairing.js";
+import { GREETING_FOR_RELEASE_06, REVISION_OF_RELEASE_06 } from "./release-0.6.js";
 import { parseLike } from "./shapes.js";
 
 /** The name of the WebSocket subprotocol for links, on which the two sites agree when they open a connection. */
 export const LINK_PROTOCOL = "kvorum-link.1";
 
 /**
- * The revision of the link protocol, which each site states in its greeting. Revision 1 is release 0.3. Revision 2 adds
- * the messages `piece`, `got` and `held`. It also lets a cursor list later ranges of its change feed that are already
- * replicated (`spans`).
+ * Whether the site that sent this greeting is too old to be linked with this one. A site states its protocol version as
+ * its `revision`.
  */
-export const LINK_REVISION = 2;
+export function isTooOld({ revision = PROTOCOL_VERSION }: LinkMessage<"hello">): boolean {
+  return revision < OLDEST_PROTOCOL && revision !== REVISION_OF_RELEASE_06;
+}
 
 const TEXT_CHARS_MAX = 500;
 const { batchKeysMax, cursorsMax, failedKeysShown } = linkLimits;
@@ -41,16 +44,16 @@ const offered = fields({ id: blob, digest: u64, bytes: uvarint });
 export type Offered = ValueOf<typeof offered>;
 
 const text = mapped(string, plainText, plainText);
-export const cursorList = list(feedCursor, cursorsMax);
 
 const hello: Field<{ greeting: Greeting; wallMs: number; revision?: number }> = {
-  write(writer, { greeting, wallMs, revision }) {
-    writer.string(JSON.stringify({ ...greeting, revision }));
+  write(writer, { greeting, wallMs, revision = PROTOCOL_VERSION }) {
+    writer.string(JSON.stringify({ ...greeting, ...GREETING_FOR_RELEASE_06, revision }));
     writer.u48(wallMs);
   },
   read(reader) {
     const example = { ...EMPTY_GREETING, revision: 0 };
-    const { revision, ...greeting } = parseLike(example, reader.string(), { ...GREETING_DEFAULTS, revision: 1 });
+    // A site that is too old leaves these fields out. Its greeting is still read, so that it can be told why it is refused.
+    const { revision, ...greeting } = parseLike(example, reader.string(), { ...WIDE, revision: 0 });
     return { greeting, revision, wallMs: reader.u48() };
   },
 };
@@ -165,61 +168,6 @@ export function readLinkMessage(reader: Reader): LinkMessage {
   const message = { kind, ...messages[kind].read(reader) };
   reader.finish();
   return message as LinkMessage;
-}
-
-/**
- * Wraps the encoding of a value that has `cursors`. Each cursor's `spans`, the later ranges of its change feed that are
- * already replicated, are then written after all other fields, where release 0.3 does not look.
- */
-export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] }>(field: Field<T>): Field<T> {
-  return {
-    write(writer, value) {
-      field.write(writer, value);
-      writeSpans(writer, value.cursors);
-    },
-    read(reader) {
-      const value = field.read(reader);
-      return { ...value, cursors: withSpans(reader, value.cursors) };
-    },
-  };
-}
-
-/**
- * A cursor in a change feed may list `spans`: later ranges of feed numbers that are already replicated. This writes
- * those ranges for all cursors. They come last in a message, because release 0.3 does not know them and does not look
- * there. The start and the end of a range are each encoded as the distance from the number written before, or as 0
- * followed by the full number.
- */
-function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
-  if (cursors.every(({ spans }) => spans === undefined)) return;
-  let left: number = linkLimits.spansMax;
-  for (const { spans = [] } of cursors) {
-    let before = 0n;
-    writeList(writer, spans.slice(0, left), ({ after, last }) => {
-      for (const bound of [after, last]) {
-        const isNear = bound > before && bound - before < 2n ** 32n;
-        writer.uvarint(isNear ? Number(bound - before) : 0);
-        if (!isNear) feedNumber.write(writer, bound);
-        before = bound;
-      }
-    });
-    left = Math.max(0, left - spans.length);
-  }
-}
-
-function withSpans(reader: Reader, cursors: readonly Cursor[]): readonly Cursor[] {
-  if (reader.remaining === 0) return cursors;
-  let left: number = linkLimits.spansMax;
-  return cursors.map((cursor) => {
-    let before = 0n;
-    const bound = (distance = reader.uvarint()): bigint =>
-      (before = distance === 0 ? feedNumber.read(reader) : before + BigInt(distance));
-    const spans = readList(reader, () => ({ after: bound(), last: bound() }), left);
-    left -= spans.length;
-    if (spans.some(({ after, last }, at) => last <= after || last > cursor.end || after < (spans[at - 1]?.last ?? 0n)))
-      throw new MalformedError("spans that no feed has");
-    return spans.length === 0 ? cursor : { ...cursor, spans };
-  });
 }
 
 /**

@@ -22,7 +22,7 @@ export interface GivenNarrowing {
   readonly readOnly?: boolean | undefined;
 }
 
-/** No restrictions: all keys are replicated, in both directions. All links of release 0.3 are like this. */
+/** No restrictions: all keys are replicated, in both directions. */
 export const WIDE: Narrowing = { prefix: "", readOnly: false };
 
 export function narrowingOf({ prefix, readOnly }: GivenNarrowing): Narrowing {

@@ -15,17 +15,9 @@ export interface Greeting extends Narrowing {
   readonly isPaired: boolean;
   readonly resyncs: number;
   readonly keepDeletesMs: number;
-  /**
-   * Whether the sender understands prefixes and read-only links. Release 0.3 does not, and would replicate everything
-   * over such a link.
-   */
-  readonly knowsNarrowing: boolean;
   /** The link's buckets. `settings` has, as JSON, those settings of the bucket that linked sites share. */
   readonly buckets: readonly { readonly name: string; readonly settings: string }[];
 }
-
-/** The values of the fields that a greeting of release 0.3 lacks. */
-export const GREETING_DEFAULTS = { ...WIDE, knowsNarrowing: false };
 
 export const EMPTY_GREETING: Greeting = {
   side: ANY_SIDE,
@@ -34,7 +26,6 @@ export const EMPTY_GREETING: Greeting = {
   resyncs: 0,
   keepDeletesMs: 0,
   ...WIDE,
-  knowsNarrowing: true,
   buckets: [{ name: "", settings: "" }],
 };
 
@@ -105,6 +96,22 @@ export function isTokenTaken(link: SiteLink, { side, isPaired }: Pick<Greeting, 
   const { pairing: known, terms } = link;
   if (isCalling(link) || known === undefined || isPaired || terms.tokenAt > known.tokenAt) return false;
   return side.cluster !== known.other.cluster && side.link !== known.other.link;
+}
+
+export const OTHER_COPY: Halt = {
+  state: "blocked",
+  reason:
+    "the inviting site replicates with another copy of the calling site. In a copy for staging or tests, remove the " +
+    "link. Only to replace the other copy permanently, stop that one, wait until the link is offline, and then ask " +
+    "for the merge again",
+};
+
+/**
+ * At the inviting site: whether the caller is a different cluster than the one with which the link is paired, such as
+ * one that was restored from that cluster's backup.
+ */
+export function isOtherCaller(link: SiteLink, caller: LinkSide): boolean {
+  return !isCalling(link) && link.pairing !== undefined && link.pairing.other.cluster !== caller.cluster;
 }
 
 /**

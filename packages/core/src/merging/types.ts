@@ -35,11 +35,6 @@ export interface MergeVersion {
    * (record/release-0.2.ts).
    */
   readonly release02?: "certainly" | "possibly" | undefined;
-  /**
-   * Makes the merge skip the steps that release 0.6 added. The server sets this to find out which merged value an older
-   * client has computed for itself (write/older-clients.ts).
-   */
-  readonly isReadAs05?: boolean | undefined;
 }
 
 /** Merges concurrent edits of a text line by line, as diff3 does. Returns undefined if the edits overlap. */
@@ -155,7 +150,7 @@ export type Start = readonly [stored: Json, shown: Json];
 export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
   /**
    * The bucket's setting for how much a change record keeps of the old values that a write replaces (see
-   * `changesSettings`). The default, `digests`, keeps most of them only in sealed form.
+   * `changesSettings`). By default it keeps none.
    */
   readonly changes?: ChangesSetting | undefined;
   /**
@@ -163,6 +158,17 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    * merge counts a retried increment only once (decision 82).
    */
   readonly receipt?: Uint8Array | undefined;
+  /**
+   * The ID by which a merge recognizes the insertions and computations that another attempt of the write has made too.
+   * The default is `receipt`.
+   */
+  readonly writeId?: Uint8Array | undefined;
+  /**
+   * What the writer means by its changes (record/intents.ts). By default, as in a form, it adds the elements that it
+   * inserts, and assigns all other values. An update (`compute`) also computes the numbers that it changes. A patch or a
+   * resolution (`assign`) assigns even whole lists.
+   */
+  readonly intent?: "assign" | "compute" | undefined;
   /**
    * For a DynamoDB item (the rule `attributes`): whether the write has added to the number, or edited the list, at this
    * path. False means that the write has assigned a new value.

@@ -14,7 +14,7 @@ import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
 import type { ClientFind } from "../wire/range-messages.js";
 import { listConflictsIn } from "./access/bucket-meant.js";
 import type { BucketConfig, BucketEdit, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
-import { bucketEditProblem } from "./api/bucket-change.js";
+import { bucketEditProblem, type EverySetting } from "./api/bucket-change.js";
 import type { FindQuery, FoundPage } from "./api/bucket-indexes.js";
 import type { ItemPage } from "./api/ranges.js";
 import type { RequestOptions } from "./api/request.js";
@@ -32,7 +32,7 @@ export function serveClient(
   request: Exclude<ClientRequest, ClientSetBucket | ClientDeleteBucket>,
   timeoutMs: number,
   reply: Reply,
-  link?: Pick<Link, "hello" | "hangup">,
+  link?: Pick<Link, "hangup">,
 ): void {
   const problem = problemOf(request);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
@@ -57,11 +57,7 @@ export function serveClient(
       return listConflictsIn(api, request, query, timeoutMs, answered(reply, conflictsListed));
     }
     case "client-bucket":
-      return api.readBucketConfig(
-        request.bucket,
-        timeoutMs,
-        answered(reply, (config) => settingsSaid(config, link)),
-      );
+      return api.readBucketConfig(request.bucket, timeoutMs, answered(reply, settingsSaid));
     case "client-puts":
       return api.putMany(request, timeoutMs, reply);
     default:
@@ -73,13 +69,12 @@ export function serveBucketChange(
   api: NodeApi,
   request: ClientSetBucket | ClientDeleteBucket,
   requester: Requester,
-  link: Pick<Link, "hello">,
   reply: Reply,
 ): void {
   const { bucket } = request;
   const problem = problemOf(request);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
-  const answer = answered(reply, (config: BucketConfig) => settingsSaid(config, link));
+  const answer = answered(reply, settingsSaid);
   if (request.kind === "client-delete-bucket") return api.deleteBucket(bucket, answer, requester);
   const { r, w, conflicts, ttl } = request;
   const more = jsonObjectOf(request.more ?? "{}");
@@ -115,7 +110,11 @@ export function serveItems(
     const { equal, prefix, start, end, declared } = filter;
     const query = { bucket, index, key, equal, prefix, start, end, reverse, limit, r, cursor: cursor || undefined };
     const digits = typeof filter.digits === "string" ? filter.digits : undefined;
-    return api.find({ ...query, digits, declared }, options, answered(reply, findSaid));
+    return api.find(
+      { ...query, digits, declared },
+      options,
+      answered(reply, request.isCount === true ? countSaid : findSaid),
+    );
   }
   if (request.kind === "client-entries") {
     const { bucket, prefix, limit, cursor } = request;
@@ -127,12 +126,16 @@ export function serveItems(
   }
   const { bucket, key, prefix, start, end, reverse, limit, r } = request;
   const query = { bucket, key, prefix, start, end, reverse, limit, r, cursor: request.cursor || undefined };
-  api.ranges.range(query, options, answered(reply, rangeSaid));
+  api.ranges.range(query, options, answered(reply, request.isCount === true ? countSaid : rangeSaid));
 }
 
 function entriesSaid({ items, cursor }: ItemPage): Message {
   const entries = items.map(({ key, sort, got }) => ({ key, sort, got }));
   return { kind: "client-entries-said", entries, cursor: cursor ?? "" };
+}
+
+function countSaid({ items, cursor }: ItemPage): Message {
+  return { kind: "client-counted", count: items.length, cursor: cursor ?? "" };
 }
 
 function findSaid(page: FoundPage): Message {
@@ -169,26 +172,14 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
   return { kind: "client-conflicts-listed", conflicts, cursor: cursor ?? "", total };
 }
 
-/**
- * Builds the response that tells a client a bucket's settings.
- *
- * The field `indexes` is left out for clients older than release 0.4 (`hello.process` holds a client's protocol
- * version). Programs pass the settings that they have read back to `configure`, and an old client would reject the
- * unknown field there. A newer client always gets the field, as null if there are no indexes, and so learns that this
- * member supports indexes.
- */
-function settingsSaid(config: BucketConfig, link: Pick<Link, "hello"> | undefined): ClientBucketSaid {
-  const { n, r, w, conflicts, ttl, merge, changes, consistency, ordered } = config;
-  const indexes = (link?.hello.process ?? 0) >= 4 ? (config.indexes ?? null) : undefined;
-  return {
-    kind: "client-bucket-said",
-    n,
-    r,
-    w,
-    conflicts,
-    ttl,
-    more: JSON.stringify({ merge, changes, consistency, ordered, indexes }),
-  };
+/** Builds the response that tells a client a bucket's settings. */
+function settingsSaid(config: BucketConfig): ClientBucketSaid {
+  const { n, r, w, conflicts, ttl, merge, changes, consistency, ordered, indexes = null, schema } = config;
+  const more = { merge, changes, consistency, ordered, indexes, schema } satisfies Omit<
+    EverySetting,
+    "r" | "w" | "conflicts" | "ttl"
+  >;
+  return { kind: "client-bucket-said", n, r, w, conflicts, ttl, more: JSON.stringify(more) };
 }
 
 function jsonObjectOf(text: string): object | undefined {

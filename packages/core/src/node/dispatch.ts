@@ -19,7 +19,6 @@ import {
   type MessageOf,
   type PutCommand,
 } from "../wire/messages.js";
-import { unpackAlias } from "../wire/release-0.2/alias-messages.js";
 import { ClientGate } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
 import type { BucketAdmin } from "./admin/bucket-admin.js";
@@ -45,7 +44,6 @@ import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placement/placements.js";
 import type { SlowMembers } from "./membership/slow-members.js";
 import type { OwnIndexes } from "./indexes/own-indexes.js";
-import type { HashLists } from "./lists/by-hash/hash-lists.js";
 import type { RangeService } from "./ranges/range-service.js";
 import type { Rebalancing } from "./rebalancing/compose.js";
 import type { JournalCopies } from "./receipts/journal-copies.js";
@@ -54,8 +52,6 @@ import type { States } from "./replica/states.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "./replica/watched-storage.js";
 import { commandProblem } from "./plans/command-check.js";
 import type { Coordinator } from "./requests/coordinator.js";
-import { forProtocol1 } from "./requests/earlier-release.js";
-import { withFirstRecord } from "./updates/first-updates.js";
 import type { LateFrames } from "./requests/late-frames.js";
 import type { ReplicaService } from "./requests/replica-service.js";
 import { fencingStrays } from "./plans/stray-fence.js";
@@ -65,6 +61,7 @@ import type { SharedService } from "./fast-path/shared-service.js";
 import { workOf } from "./shares/demands.js";
 import type { UserShares } from "./shares/user-shares.js";
 import type { Streams } from "./streams/streams.js";
+import type { Subscriptions } from "./subscriptions/subscriptions.js";
 import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
 import type { FunctionCalls } from "./transactions/function-calls.js";
@@ -84,7 +81,7 @@ export interface DispatcherOptions {
   readonly buckets: Buckets;
   readonly calls: Calls;
   readonly membership: Membership;
-  readonly slowMembers: Pick<SlowMembers, "reportTo" | "hear">;
+  readonly slowMembers: Pick<SlowMembers, "report" | "hear">;
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
   readonly fence: Fence;
@@ -93,7 +90,6 @@ export interface DispatcherOptions {
   readonly receiptService: ReceiptService;
   readonly journalCopies: JournalCopies;
   readonly sharedService: SharedService;
-  readonly hashLists: HashLists;
   readonly rangeService: RangeService;
   readonly ownIndexes: OwnIndexes;
   readonly outbidding: Outbidding;
@@ -104,6 +100,7 @@ export interface DispatcherOptions {
   readonly registers: Registers;
   readonly changes: OwnChanges;
   readonly watches: Pick<Watches, "hearDue">;
+  readonly subscriptions: Subscriptions;
   readonly streams: Streams;
   readonly memberCalls: MemberCalls;
   readonly reapService: ReapService;
@@ -119,17 +116,11 @@ export interface DispatcherOptions {
 }
 
 /**
- * The response to `recall` and `archive`, the messages with which release 0.2 exchanged receipts. Members that run 0.3
- * may still send them. Such a member treats this failure as if this node had not responded.
- */
-const NO_OLD_RECEIPTS = fail("bad-parameter", "this member keeps receipts only in its journal");
-
-/**
  * The kinds of member requests whose responses contain this node's records, or digests of them. They are refused while
  * this node's data directory may be an old copy, whose records could bring deleted keys back.
  */
 const READS_OF_RECORDS: ReadonlySet<Message["kind"]> = new Set([
-  ...(["fetch", "digest", "digests", "peek", "settle", "recheck", "merge", "pull", "link-copies"] as const),
+  ...(["fetch", "digest", "digests", "peek", "history", "settle", "recheck", "merge", "pull", "link-copies"] as const),
 ]);
 const MAY_BE_OLD = fail("overloaded", "this member is still asking whether its data directory is an old copy");
 
@@ -162,7 +153,7 @@ export class Dispatcher {
   receive(envelope: Envelope, link: Link): void {
     const { requestId } = envelope;
     const answer: Answer = (reply) => {
-      if (requestId !== 0) link.reply(requestId, link.protocol > 1 ? reply : forProtocol1(reply, this.#options.states));
+      if (requestId !== 0) link.reply(requestId, reply);
     };
     const user = link.hello.role === "client" ? this.#clientGate.userOf(link) : undefined;
     if (user === undefined) this.#take(envelope, link, answer);
@@ -240,23 +231,20 @@ export class Dispatcher {
       case "conflicts":
       case "store-hint":
       case "peek":
+      case "history":
+      case "ask-purges":
       case "settle": {
         const noting = notes.answering(link.hello.name, answer, "id" in message ? message.id : undefined);
         return this.#options.replicaService.handle(message, fencingStrays(buckets, message, noting), link.hello.name);
       }
       case "find-receipts":
         return this.#options.receiptService.findFor(link.hello.name, message, answer);
-      case "recall":
-      case "archive":
-        return answer(messageOf(NO_OLD_RECEIPTS));
       case "pull-excerpt":
       case "store-excerpt":
         return this.#options.journalCopies.handle(message, answer);
       case "digests":
       case "stores":
         return this.#options.sharedService.handle(message, link.hello.name, fencingStrays(buckets, message, answer));
-      case "list":
-        return this.#options.hashLists.handle(message, fencingStrays(buckets, message, answer));
       case "range":
       case "names":
       case "items":
@@ -317,10 +305,6 @@ export class Dispatcher {
       case "get":
       case "put":
         return this.#command(message, link, deadlineMs, answer);
-      case "aliased-put":
-        return this.#command(unpackAlias(message), link, deadlineMs, answer);
-      case "limited-put":
-        return this.#command({ ...message.put, resultBytesMax: message.resultBytesMax }, link, deadlineMs, answer);
       case "ask-permit":
         return this.#options.coordinator.permits.handle(message, link.hello.name, answer);
       case "run-function":
@@ -345,12 +329,20 @@ export class Dispatcher {
         return this.#options.watches.hearDue(message.bucket, link.hello.name, link.hello.instance);
       case "client-watch":
         return this.#watch(message, link, answer);
+      case "open-subscription":
+      case "work-on-subscription":
+      case "delete-subscription":
+        return this.#options.subscriptions.serve(message, this.#ifStillAllowed(message, link, answer), link.hangup);
+      case "lead":
+      case "feed-places":
+      case "subscription-status":
+        return this.#options.subscriptions.handle(message, link.hello.name, answer);
       case "gossip":
         return membership.receive(message, link);
       case "join":
         return this.#join(message, link, answer);
       case "ping":
-        return answer(this.#options.slowMembers.reportTo(link.hello));
+        return answer(this.#options.slowMembers.report());
       case "seems-slow":
         return this.#options.slowMembers.hear(message.name, link.hello.name);
       case "sending-again":
@@ -358,7 +350,7 @@ export class Dispatcher {
         return answer({ kind: "pong" });
       case "client-set-bucket":
       case "client-delete-bucket":
-        return serveBucketChange(api, message, lateFrames.requesterOf(link, deadlineMs), link, (outcome) =>
+        return serveBucketChange(api, message, lateFrames.requesterOf(link, deadlineMs), (outcome) =>
           answer(messageOf(outcome)),
         );
       case "ring":
@@ -431,12 +423,7 @@ export class Dispatcher {
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
     };
     if (command.kind === "get") api.get(request, command, reply);
-    else
-      api.put(
-        request,
-        via !== "member" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
-        reply,
-      );
+    else api.put(request, command, reply);
   }
 
   #runFunction(message: MessageOf<"run-function">, { hello }: Link, timeoutMs: number, answer: Answer): void {
@@ -449,14 +436,19 @@ export class Dispatcher {
   }
 
   /**
-   * Serves a client's request for the next page of a watch. The client's permission is checked again when the page is
-   * ready, because its token may have been revoked while the request waited for changes.
+   * Checks a client's permission again when the response to its long poll is ready, because its token may have been
+   * revoked while the request waited for changes.
    */
-  #watch(query: MessageOf<"client-watch">, link: Link, answer: Answer): void {
-    const reply = (outcome: Outcome<Message>): void => {
-      const passed = link.hello.role === "client" ? this.#clientGate.pass(query, link) : query;
+  #ifStillAllowed(request: Message, link: Link, answer: Answer): (outcome: Outcome<Message>) => void {
+    return (outcome) => {
+      const isChecked = link.hello.role === "client" && request.kind !== "delete-subscription";
+      const passed = isChecked ? this.#clientGate.pass(request, link) : request;
       answer(messageOf("ok" in passed ? passed : outcome));
     };
+  }
+
+  #watch(query: MessageOf<"client-watch">, link: Link, answer: Answer): void {
+    const reply = this.#ifStillAllowed(query, link, answer);
     const { api, shares } = this.#options;
     const user = link.hello.role === "client" ? this.#clientGate.userOf(link) : undefined;
     if (user === undefined) api.watches.watch(query, reply, link.hangup);

@@ -15,13 +15,17 @@ import type { RangeParts } from "./compose/ranges.js";
 import type { WatchParts } from "./compose/watch.js";
 import type { LinkingParts } from "./links/compose.js";
 import { Namesake } from "./membership/members/namesake.js";
-import { oldMemberRefusal } from "./membership/members/old-members.js";
+import { oldPeerRefusal } from "./membership/members/too-old.js";
 import { settleOwnPlacing } from "./membership/own-placing.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { Intake } from "./requests/intake.js";
 import { STOPPING } from "./rpc/serve.js";
 import type { UserShares } from "./shares/user-shares.js";
+import type { Subscriptions } from "./subscriptions/subscriptions.js";
 import type { Transactions } from "./transactions/transactions.js";
+
+/** The names in refused greetings are unproven, so a stranger could otherwise fill the log and the memory with them. */
+const OLD_PEERS_LOGGED_MAX = 256;
 
 /** How often a stopping node checks whether all running requests have ended. */
 const STOP_LOOK_MS = 5;
@@ -41,6 +45,7 @@ interface Services {
   readonly ranges: RangeParts;
   readonly admin: AdminParts;
   readonly linking: LinkingParts;
+  readonly subscriptions: Subscriptions;
 }
 
 export class Lifecycle {
@@ -48,10 +53,10 @@ export class Lifecycle {
   readonly #services: Services;
   readonly #namesake: Namesake;
   /**
-   * The instance IDs of members whose release is too old to work with this one, and that were logged already. Such a
-   * member reconnects every second, and is logged only once.
+   * The reasons for which peers of too old a release were refused, and that were logged already. Such a peer reconnects
+   * every second, and is logged only once.
    */
-  readonly #refusedOld = new Set<number>();
+  readonly #refusedOld = new Set<string>();
   #startedAtMs = 0;
   #stopping = false;
 
@@ -67,7 +72,7 @@ export class Lifecycle {
 
   start(addresses: AdvertisedAddresses): void {
     const parts = this.#parts;
-    const { admin, linking, ranges } = this.#services;
+    const { admin, linking, ranges, subscriptions } = this.#services;
     const { environment, membership, jobs } = parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
@@ -97,6 +102,7 @@ export class Lifecycle {
     parts.handoff.start();
     parts.repair.start();
     linking.start();
+    subscriptions.start();
     parts.upkeep.start();
     ranges.start();
   }
@@ -108,9 +114,10 @@ export class Lifecycle {
   *stop(): Task {
     const parts = this.#parts;
     const { clock, storage, environment } = parts;
-    const { intake, shares, transactions, watch, linking } = this.#services;
+    const { intake, shares, transactions, watch, linking, subscriptions } = this.#services;
     this.#stopping = true;
     linking.disconnect();
+    subscriptions.resign();
     shares.stop(STOPPING);
     watch.watches.stop(STOPPING);
     transactions.stop(STOPPING);
@@ -171,11 +178,12 @@ export class Lifecycle {
 
   // ── Accepting other nodes' connections, and reacting when they refuse this node's ──
 
-  oldMemberRefusal(hello: Hello): string | undefined {
+  oldPeerRefusal(hello: Hello): string | undefined {
     const { facts, environment } = this.#parts;
-    const reason = oldMemberRefusal(facts.gossip, hello);
-    if (reason === undefined || this.#refusedOld.has(hello.instance)) return reason;
-    this.#refusedOld.add(hello.instance);
+    const reason = oldPeerRefusal(facts.gossip, hello);
+    const logged = this.#refusedOld;
+    if (reason === undefined || logged.has(reason) || logged.size >= OLD_PEERS_LOGGED_MAX) return reason;
+    logged.add(reason);
     environment.log("error", "met a release that cannot work with this one", { reason });
     return reason;
   }

@@ -17,7 +17,7 @@ import type { ClientPuts, ClientPutsSaid } from "../wire/client-messages.js";
 import type { GetCommand, Got, Hello, OperationTag, PutCommand, PutDone } from "../wire/messages.js";
 import type { Transact, Transacted } from "../wire/transaction-messages.js";
 import { writeKindOf } from "../wire/put-messages.js";
-import { operationTag } from "../wire/operation-tag.js";
+import { operationTag } from "./api/operation-tag.js";
 import type { RefusalKind } from "../wire/refusal.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
@@ -56,7 +56,9 @@ import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyQuery } from "./lists/key-lister.js";
 import { UserShares } from "./shares/user-shares.js";
+import { composeSubscriptions, type Subscriptions } from "./subscriptions/subscriptions.js";
 import type { Transactions } from "./transactions/transactions.js";
+import { hasRelease06 } from "./membership/facts/release-0.6.js";
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
@@ -71,10 +73,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly functions: Functions;
   readonly links: api.NodeApi["links"];
   readonly linkAdmin: api.NodeApi["linkAdmin"];
+  readonly subscriptions: Subscriptions;
   readonly streams: StreamAccess;
-  readonly cuts: NodeParts["backups"]["cuts"];
-  readonly backupPauses: api.NodeApi["backupPauses"];
+  readonly cuts: NodeParts["cuts"];
   afterDeletion = (_bucket: string, done: () => void): void => done();
+  afterPurge = (_purged: api.Purged): void => {};
   readonly #parts: NodeParts;
   readonly #intake: Intake;
   readonly #coordinator: Coordinator;
@@ -93,10 +96,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.self = parts.environment.self;
     this.attempts = parts.attempts;
     this.streams = parts.streams;
-    this.names = new WriteNames(parts.environment.primitives, parts.releases);
+    this.names = new WriteNames(parts.environment.primitives);
     this.shares = new UserShares(parts.environment);
-    this.cuts = parts.backups.cuts;
-    this.backupPauses = parts.backups.pauses;
+    this.cuts = parts.cuts;
     this.#parts = parts;
     this.#intake = requests.intake;
     this.#coordinator = requests.coordinator;
@@ -114,6 +116,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.tableBuckets = this.#admin.tableBuckets;
     this.apiReports = this.#admin.apiReports;
     this.valueHistory = this.#admin.valueHistory;
+    parts.purges.onTombstone = (purged) => this.afterPurge(purged);
     parts.tombstones.bucketSweeper.deleteVersions = (command, done) =>
       this.put(this.request(command.id, { via: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
@@ -127,6 +130,19 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     const linkAdmin = this.#admin.administerLinks(this.#linking);
     this.links = this.#linking.links;
     this.linkAdmin = linkAdmin;
+    this.subscriptions = composeSubscriptions(parts, {
+      ownFeed: this.#linking.ownFeed,
+      majorities: this.#linking.majorities,
+      canServe: this.#linking.canServe,
+      progress: parts.tombstones.progress,
+      coordinator: requests.coordinator,
+      keyReader: this.#watch.keyReader,
+      quorum: this.#admin.quorum,
+      confirmations: this.#admin.confirmations,
+      mark: options.start,
+      hasRelease06: () => this.hasRelease06(),
+      refusal: () => requests.intake.refusal(),
+    });
     this.#lifecycle = new Lifecycle(parts, {
       intake: requests.intake,
       shares: this.shares,
@@ -135,10 +151,17 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       ranges: this.#rangeParts,
       admin: this.#admin,
       linking: this.#linking,
+      subscriptions: this.subscriptions,
     });
     this.dispatcher = composeDispatcher(
       parts,
-      { ...served, ...this.#linking, shares: this.shares, watches: this.#watch.watches },
+      {
+        ...served,
+        ...this.#linking,
+        shares: this.shares,
+        watches: this.#watch.watches,
+        subscriptions: this.subscriptions,
+      },
       this,
     );
   }
@@ -239,6 +262,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   keyOf(bucket: string, key: string, kind: KeyKind = this.#parts.buckets.kindOf(bucket), sort?: string): KeyId {
     const { primitives, identity } = this.#parts.environment;
     return keyIdOf(primitives, identity.partitions, bucket, key, kind, sort);
+  }
+
+  hasRelease06(): boolean {
+    const { facts, memberTable } = this.#parts.releases;
+    return hasRelease06(facts.gossip, memberTable.ring.members);
   }
 
   contextOfNothing(id: Uint8Array): Uint8Array {
@@ -491,8 +519,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   // ── Connections (NetworkHandler) ──
 
-  oldMemberRefusal(hello: Hello): string | undefined {
-    return this.#lifecycle.oldMemberRefusal(hello);
+  oldPeerRefusal(hello: Hello): string | undefined {
+    return this.#lifecycle.oldPeerRefusal(hello);
   }
 
   admit(hello: Hello): string | undefined {

@@ -1,5 +1,5 @@
 /**
- * The part of the sorted index called `feed`. For each bucket that is linked to another site, it lists the records in
+ * The part of the sorted index called `feed`. For each bucket that a link or a subscription follows, it lists the records in
  * the order of their last change (docs/formats/order.md).
  */
 import { high32, low32, u32At, u64At } from "../base/bytes.js";

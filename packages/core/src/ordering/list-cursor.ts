@@ -9,7 +9,7 @@
  * 1. A case of {@link ListName}, with every argument that selects or orders its results. Leave out `start`, `end`,
  *    `limit` and `r`, which may change from page to page. Client and node must build equal names.
  * 2. The node reads its pages inside `withBoundCursors` (node/ranges/bound-cursors.ts).
- * 3. The client lists through `resultsOf` (client/src/buckets/value-lists.ts), and supplies the bare cursor that
+ * 3. The client lists through `resultsOf` (client/src/calls/value-lists.ts), and supplies the bare cursor that
  *    continues after each result. If the client cannot compute a result's position, the node sends a cursor with each
  *    result, as for a find.
  */
@@ -42,8 +42,7 @@ export type ListName =
 
 /**
  * The bytes FF FF 01 in base64url. They begin the cursor of a listing of keys without values, not counting its
- * checksum. The rest is the cursor that a listing with values (`entries`) would have. Release 0.2 used another kind of
- * cursor, which never begins with these bytes, so the two can be told apart.
+ * checksum. The rest is the cursor that a listing with values (`entries`) would have.
  */
 export const KEY_CURSOR_MARK = "__8B";
 /**

@@ -6,7 +6,8 @@
 import { Writer, type TextCodec } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import { encodeFrame, FrameParser } from "../wire/frame.js";
-import { allMessages, type Envelope } from "../wire/messages.js";
+import { allMessages } from "../wire/all-messages.js";
+import type { Envelope } from "../wire/messages.js";
 import type { SendResult } from "./network.js";
 
 export interface HeldLimits {

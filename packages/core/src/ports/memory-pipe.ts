@@ -6,7 +6,8 @@ import { MalformedError, Writer, type TextCodec } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import { encodeFrame, FrameParser } from "../wire/frame.js";
 import type { AllowedFrames } from "../wire/message-set.js";
-import { allMessages, type Envelope } from "../wire/messages.js";
+import { allMessages } from "../wire/all-messages.js";
+import type { Envelope } from "../wire/messages.js";
 import { HeldFrames } from "./held-frames.js";
 import type { SendResult } from "./network.js";
 import type { Pipe, PipeHandler } from "./session.js";
@@ -48,7 +49,7 @@ export class MemoryPipe implements Pipe {
     if (this.#state !== "open") return "closed";
     const { frameBytesMax = limits.frameBytesMax, queueBytesMax = limits.peerQueueBytesMax } = this.options;
     const start = this.#writer.length;
-    encodeFrame(allMessages, this.#writer, clusterId, envelope);
+    encodeFrame(this.#parser.encoder, this.#writer, clusterId, envelope);
     const tooLarge = this.#writer.length - start > frameBytesMax;
     if (tooLarge || (start > 0 && this.#writer.length > queueBytesMax)) {
       this.#writer.length = start;

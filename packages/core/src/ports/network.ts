@@ -19,12 +19,6 @@ export type SendResult = "taken" | "full" | "too-large" | "closed";
 /** The connection that a message arrived on, and the way to reply. */
 export interface Link extends Remote {
   readonly hello: Hello;
-  /**
-   * A lower bound for the newest version of the wire protocol that both ends of this connection speak. It is 1 if the
-   * other side's frames carry that version, and otherwise 2. It says nothing about later versions, because a frame
-   * normally carries the oldest version that can read it, and not the newest that its sender speaks.
-   */
-  readonly protocol: number;
   /** What the other side's TLS certificate says. Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
   readonly hangup: Hangup;

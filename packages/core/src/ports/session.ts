@@ -6,11 +6,11 @@
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
 import { isLaterRequest } from "../base/pending-requests.js";
-import { BASE_PROTOCOL } from "../wire/descriptor.js";
 import type { Frame } from "../wire/frame.js";
 import type { AllowedFrames } from "../wire/message-set.js";
 import { Handshake, type Certified, type Host } from "../wire/handshake.js";
-import { allMessages, type Envelope, type Hello, type Message } from "../wire/messages.js";
+import { allMessages } from "../wire/all-messages.js";
+import type { Envelope, Hello, Message } from "../wire/messages.js";
 import { Hangup } from "./hangup.js";
 import type { HeldFrames } from "./held-frames.js";
 import type { Address, Link, SendResult } from "./network.js";
@@ -87,7 +87,6 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly hangup = new Hangup();
   /** The cluster ID that this side has sent in its handshake. */
   readonly greetedAs: bigint;
-  protocol = BASE_PROTOCOL;
   /**
    * The id of the last request that the other side has read, if it has reported that while shutting down. Later
    * requests had no effect there.
@@ -210,13 +209,12 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   leave(): void {
     if (this.side === "acceptor" && this.pipe.open) {
       if (!this.isGreeted) this.#say({ kind: "refused", reason: STOPPING });
-      else if (this.protocol > 1) this.#say({ kind: "pong", lastRead: this.#lastRead });
+      else this.#say({ kind: "pong", lastRead: this.#lastRead });
     }
     this.pipe.end(STOPPING);
   }
 
   frame(frame: Frame): void {
-    this.protocol = frame.earlierProtocol ?? BASE_PROTOCOL;
     switch (this.handshake.judge(frame)) {
       case "deliver":
         this.#isProofOpen = false;

@@ -6,13 +6,15 @@
  * the key's present state includes that position.
  */
 import { isFirstAttempt } from "../base/call-check.js";
-import { fail, reasonTexts, type FailureCode } from "../base/failure.js";
+import { fail, type FailureCode } from "../base/failure.js";
 
 export const MISMATCH = fail(
   "idempotency-mismatch",
   "this idempotency key was used for another write; send a new key with a new write",
 );
-const OTHER_CALL = fail("idempotency-mismatch", reasonTexts["other-call"], "none", { reason: "other-call" });
+const OTHER_CALL = fail("idempotency-mismatch", "this idempotency key was used for another call", "none", {
+  reason: "other-call",
+});
 
 /**
  * The rejections that depend on what the key held when the write arrived, and that a retry must therefore repeat. Any

@@ -1,7 +1,6 @@
 /**
  * A member can ask another for one of its reports by name, with the message `report`. This is the name of the report on
- * how far a member has built its sorted index, which the risk report uses. Members that run an earlier release do not
- * know the name, and respond with an empty text.
+ * how far a member has built its sorted index, which the risk report uses.
  */
 export const BUILD_TOPIC = "order-build";
 

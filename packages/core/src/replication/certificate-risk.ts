@@ -1,6 +1,6 @@
 /**
  * The part of the risk report about the members' TLS certificates. Each member sends its status as a JSON report under
- * `CERTIFICATE_TOPIC`. Members that run an earlier release respond with an empty text.
+ * `CERTIFICATE_TOPIC`.
  */
 import { durationText } from "../base/duration-text.js";
 

@@ -1,6 +1,6 @@
 /**
  * The part of the risk report about the members' journals of deduplication records (I953). Each member sends its status
- * as a JSON report. Members that run an earlier release respond with an empty text.
+ * as a JSON report.
  */
 import { durationText } from "../base/duration-text.js";
 import { limits } from "../base/limits.js";

@@ -127,6 +127,12 @@ export class OverwrittenList {
     return entry;
   }
 
+  has(hash: bigint): boolean {
+    for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1)
+      if (this.#hashes[at] === hash && this.#sizes[at] !== 0) return true;
+    return false;
+  }
+
   /** Removes the values that were overwritten before `ms`, at most `most` of them. */
   removeBefore(ms: number, most: number, remove: RemoveValue): void {
     for (let left = most; left > 0 && this.#count > 0; left--) {

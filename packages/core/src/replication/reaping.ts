@@ -114,8 +114,7 @@ const passes: Readonly<Record<ReapStep, ReadonlySet<ReapAnswer>>> = {
 
 /**
  * The responses of an owner that allow removing just the expired values from a record, while the record itself stays.
- * `same` ("I have this state") is not among them. A member of an earlier release (protocol 4) mistakes the request for
- * one about removing the whole record, and may respond `same` without having agreed. It never responds `expired`.
+ * `same` ("I have this state") is not among them, because it does not say that the owner finds them expired too.
  */
 const passesForEmptying: ReadonlySet<ReapAnswer> = new Set<ReapAnswer>(["expired", "gone"]);
 

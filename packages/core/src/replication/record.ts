@@ -51,7 +51,7 @@ export interface LocalRecord {
    */
   readonly unlisted?: boolean | undefined;
   /**
-   * In a bucket that is linked to another site: the 80-bit sequence number of this state in this member's change feed.
+   * In a bucket that a link or a subscription follows: the 80-bit sequence number of this state in this member's change feed.
    */
   readonly number?: bigint | undefined;
 }

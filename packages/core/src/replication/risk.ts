@@ -134,7 +134,7 @@ export interface RiskView {
    * a program resolves them.
    */
   readonly ok: boolean;
-  /** A summary of whether reads and writes are working, and what to do. Nodes of earlier releases do not send it. */
+  /** A summary of whether reads and writes are working, and what to do. */
   readonly verdict?: Verdict | undefined;
   /** One line for each risk, or a line saying that nothing is at risk. If there are conflicts, the last line tells how many. */
   readonly lines: readonly string[];
@@ -195,8 +195,7 @@ export interface RiskView {
   /** The members' current faults, and those of the last hour. */
   readonly faults: readonly (Fault & { readonly on: string })[];
   /**
-   * The certificate status of each responding member that uses TLS, sorted by expiry time. Nodes of earlier releases do
-   * not send it.
+   * The certificate status of each responding member that uses TLS, sorted by expiry time.
    */
   readonly certificates?: readonly MemberCertificate[] | undefined;
 }

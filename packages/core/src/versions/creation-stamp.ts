@@ -27,6 +27,17 @@ const PLACEHOLDERS = 2;
  * rounded, so the marker is a number that rounding does not change.
  */
 export const EXPIRES_ALONE: number = 2 ** 35;
+/** Like {@link EXPIRES_ALONE}, for such a put whose version does share the expiry of its siblings. */
+export const FOUND_ABSENT: number = 2 ** 34;
+
+/** Like {@link EXPIRES_ALONE}, for a plain put without a context that has met a document. */
+export const REPLACES: number = 2 ** 33;
+
+/** What the marker in a change record's field `newest` says about its put. */
+export function kindOfPut(newest: number): "creation" | "replacement" | undefined {
+  if (newest === REPLACES) return "replacement";
+  return newest === EXPIRES_ALONE || newest === FOUND_ABSENT ? "creation" : undefined;
+}
 
 /**
  * When the version's value was first created, before any edits. The result may be too late, but never too early:
@@ -52,16 +63,22 @@ export function creationStamp({ changes, stamp }: Pick<Sibling, "changes" | "sta
 }
 
 /**
- * Whether a change record belongs to a put whose writer had found the key absent. Such a version keeps its own expiry,
+ * Whether a change record belongs to a put that has edited nothing. Such a version keeps its own expiry,
  * and does not share that of its siblings.
  */
 export function expiresAlone(changes: Uint8Array): boolean {
   try {
-    return atNewest(changes)?.uvarint() === EXPIRES_ALONE;
+    const newest = atNewest(changes)?.uvarint();
+    return newest === EXPIRES_ALONE || newest === REPLACES;
   } catch (error) {
     if (error instanceof MalformedError) return false;
     throw error;
   }
+}
+
+/** The field `newest` of a valid change record, or 0 if there is none. */
+export function newestOfRecord(changes: Uint8Array | undefined): number {
+  return (changes && atNewest(changes)?.uvarint()) ?? 0;
 }
 
 /**

@@ -16,13 +16,14 @@ export interface Operation {
 }
 
 /**
- * Tags for special kinds of write: the undo of a conflict's resolution, an increment by release 0.2, and a delete by
- * expiry. A tag takes the upper 32 bits of the write's fingerprint (`Operation.check`). That is compatible with all
+ * Tags for special kinds of write: the undo of a conflict's resolution, an increment by release 0.2, a delete by expiry,
+ * and a purge. A tag takes the upper 32 bits of the write's fingerprint (`Operation.check`). That is compatible with all
  * releases, because each passes a `check` on unchanged.
  */
 const RESTORING = 0x756e646fn;
 const COUNTING = 0x636e7472n;
 const EXPIRING = 0x65787079n;
+const PURGING = { key: 0x70757267n, prefix: 0x70726678n } as const;
 
 /**
  * Whether a write's fingerprint (`check`) shows that the write is a function call: one that a replica computes from the
@@ -92,12 +93,39 @@ export function isExpiring(operation: Operation | undefined): boolean {
   return operation !== undefined && operation.check >> 32n === EXPIRING;
 }
 
+/** Whose history a delete erases: that of its key, or that of all keys which begin with its key (decision 112). */
+export type PurgeScope = keyof typeof PURGING;
+
+export function asPurging<O extends Operation>(operation: O, scope: PurgeScope): O {
+  return marked(operation, PURGING[scope]);
+}
+
+export function purgeScopeOf(operation: Operation | undefined): PurgeScope | undefined {
+  const mark = operation && operation.check >> 32n;
+  return mark === PURGING.key ? "key" : mark === PURGING.prefix ? "prefix" : undefined;
+}
+
 export const OPERATION_ID_BYTES = 16;
 /**
  * A client that generates its own operation ids chooses this many leading bytes at random, once. The remaining bytes
  * are a big-endian counter of its writes.
  */
 export const OPERATION_CLIENT_BYTES = 9;
+
+/**
+ * Marks the operation id of a *save*: a put of a document that is identified by the read from which it comes (decision
+ * 109). The mark takes the place of the highest bytes of a client's counter, which no client reaches.
+ */
+const SAVE_MARK = /* @__PURE__ */ Uint8Array.of(0x73, 0x61, 0x76, 0x65);
+
+export function markAsSave(id: Uint8Array): Uint8Array {
+  id.set(SAVE_MARK, OPERATION_CLIENT_BYTES);
+  return id;
+}
+
+export function isOfSave(id: Uint8Array): boolean {
+  return SAVE_MARK.every((byte, at) => id[OPERATION_CLIENT_BYTES + at] === byte);
+}
 
 const INSTANCE_BYTES = 6;
 

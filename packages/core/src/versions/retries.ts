@@ -10,7 +10,7 @@ import { stampMs } from "../base/hlc.js";
 import { limits } from "../base/limits.js";
 import { compareDots } from "./actor.js";
 import { holdsDot, type KeyState } from "./key-state.js";
-import { compareOperations, isCounting } from "./operation.js";
+import { compareOperations, isCounting, isOfSave } from "./operation.js";
 import type { Operation } from "./operation.js";
 import { decodePast, type PastOperation } from "./past-operation.js";
 import type { Sibling } from "./sibling.js";
@@ -53,6 +53,17 @@ export interface Receipting {
  * a state from a faulty member could need hours. Beyond this limit, some duplicates remain.
  */
 const STEPS_MAX = 2_000_000;
+
+/**
+ * The version as readers get it. A deduplication record has a fingerprint of its write's value, from which a small value
+ * can be guessed. So those of replaced writes are left out, and so is that of a save, whose value may have been merged.
+ */
+export function withoutFingerprints(version: Sibling): Sibling {
+  const { operation, replaced } = version;
+  const isSave = operation !== undefined && isOfSave(operation.id);
+  if (replaced === undefined && !isSave) return version;
+  return { ...version, replaced: undefined, operation: isSave ? { id: operation.id, check: 0n } : operation };
+}
 
 /**
  * All deduplication records in a state: those of the writes that created its versions, and those that the versions

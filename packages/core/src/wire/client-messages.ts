@@ -12,24 +12,20 @@ import {
   readList,
   readOneOf,
   readQuorum,
-  withSort,
   writeFlags,
   writeList,
   writeOneOf,
   writeQuorum,
-  writeSort,
 } from "./codec-parts.js";
 import { clientRequest, declared, unserved, type Described } from "./descriptor.js";
 import {
-  announcedBy,
   blob,
   fields,
-  flag,
   list,
   mapped,
   oneOf,
   optional,
-  since,
+  optionalFlag,
   string,
   u8,
   unsent,
@@ -50,40 +46,39 @@ const keyWithState = fields({
 });
 export type KeyWithState = ValueOf<typeof keyWithState>;
 
-const conflict = fields({
+export const conflictFields = {
   bucket: string,
   key: string,
-  /** The item's sort key, if the bucket is ordered. It is encoded after the whole page, by `conflictPageWithSorts`. */
-  sort: unsent<string>(),
+  /** The item's sort key, if the bucket is ordered. */
+  sort: optional(string),
   siblings: uvarint,
   /** When the conflict began, in milliseconds since the epoch. */
   since: uvarint,
-});
+};
+const conflict = fields(conflictFields);
 export type ClientConflict = ValueOf<typeof conflict>;
 
-const conflictPage = fields({
+export const conflictPageFields = {
   conflicts: list(conflict),
   cursor: string,
   /** The number of conflicts on all pages. */
   total: uvarint,
-});
-
-/**
- * Encodes a page of conflicts, followed by the sort key of each conflict. The sort keys come last because release 0.1
- * does not know them, and ignores bytes after the page.
- */
-const conflictPageWithSorts: typeof conflictPage = {
-  write(writer, page) {
-    conflictPage.write(writer, page);
-    for (const { sort } of page.conflicts) writeSort(writer, sort);
-  },
-  read(reader, protocol) {
-    const page = conflictPage.read(reader);
-    return protocol === 1 ? page : { ...page, conflicts: page.conflicts.map((each) => withSort(reader, each)) };
-  },
 };
 
-const trueOrAbsent = (value: boolean | undefined): boolean | undefined => value || undefined;
+export const clientConflictsFields = {
+  bucket: string,
+  /**
+   * A request that names no bucket lists the only one that the client's access token allows, if there is just one.
+   * The name in the token may also mean a DynamoDB table. If such a table exists, this is the internal bucket with
+   * its items, whose conflicts are listed unless an ordinary bucket has that name. It is never sent: the node fills
+   * it in.
+   */
+  tableBucket: unsent<string>(),
+  limit: uvarint,
+  cursor: string,
+  /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
+  deletes: optionalFlag,
+};
 
 const quorumChange: Field<QuorumArg | undefined> = { write: writeQuorum, read: readQuorum };
 const quorum = mapped<QuorumArg, QuorumArg | undefined>(
@@ -115,11 +110,11 @@ const ttlChange: Field<number | null | undefined> = {
 };
 
 /**
- * The bucket settings that release 0.1 does not have (such as `merge`, `changes`, `consistency` and `ordered`), as the
- * text of a JSON object. An empty text means that there are none.
+ * A bucket's further settings (such as `merge`, `changes`, `consistency` and `ordered`), as the text of a JSON object.
+ * An empty text means that there are none.
  */
 const moreSettings = mapped(
-  since(2, string, ""),
+  string,
   (json: string | undefined) => json ?? "",
   (json) => json || undefined,
 );
@@ -138,23 +133,9 @@ const rareMessages = declared({
     number: 82,
     size: "small",
     needs: "list",
-    ...fields({
-      bucket: string,
-      /**
-       * A request that names no bucket lists the only one that the client's access token allows, if there is just one.
-       * The name in the token may also mean a DynamoDB table. If such a table exists, this is the internal bucket with
-       * its items, whose conflicts are listed unless an ordinary bucket has that name. It is never sent: the node fills
-       * it in.
-       */
-      tableBucket: unsent<string>(),
-      limit: uvarint,
-      cursor: string,
-      /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
-      deletes: mapped(announcedBy(4, flag), trueOrAbsent, trueOrAbsent),
-    }),
-    protocol: ({ deletes }) => (deletes === true ? 4 : 2),
+    ...fields(clientConflictsFields),
   }),
-  "client-conflicts-listed": unserved({ number: 83, size: "any", ...conflictPageWithSorts }),
+  "client-conflicts-listed": unserved({ number: 83, size: "any", ...fields(conflictPageFields) }),
   /** Asks for a bucket's configuration. */
   "client-bucket": clientRequest({ number: 84, size: "small", needs: "read", ...fields({ bucket: string }) }),
   /** Changes a bucket's configuration; undefined settings remain unchanged. */

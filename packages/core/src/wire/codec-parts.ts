@@ -90,13 +90,3 @@ export function present<T extends { readonly length: number }>(field: T): T {
   if (field.length === 0) throw new MalformedError("an empty field at the end");
   return field;
 }
-
-export function writeSort(writer: Writer, sort: string | undefined): void {
-  writeFlags(writer, sort !== undefined);
-  if (sort !== undefined) writer.string(sort);
-}
-
-/** Reads the optional sort key that {@link writeSort} wrote, and returns `names` with it added as `sort`. */
-export function withSort<T extends object>(reader: Reader, names: T): T & { readonly sort?: string } {
-  return readFlags(reader, 1)(0) ? { ...names, sort: reader.string() } : names;
-}

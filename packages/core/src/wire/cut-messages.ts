@@ -15,7 +15,6 @@ export const cutMessages = declared({
    */
   cut: request({
     number: 210,
-    protocol: 3,
     size: "small",
     senders: ["member", "answering"],
     carries: "no-state",
@@ -32,7 +31,6 @@ export const cutMessages = declared({
    */
   "cut-reply": reply({
     number: 211,
-    protocol: 3,
     size: "list",
     ...fields({
       /**

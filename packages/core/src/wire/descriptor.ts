@@ -33,17 +33,6 @@ export type Taker = "handler" | "caller" | "connection";
 /** The permissions from access/rights.ts that a message can require. */
 type Right = "read" | "write" | "list" | "configure";
 
-/** The protocol of a client's greeting, and of every message that has not changed since release 0.2.0. */
-export const BASE_PROTOCOL = 2;
-
-/**
- * Computes the protocol version of a frame from its message. This is for messages with rarely used fields from a later
- * protocol: a message without those fields gets the older version, so that earlier releases can still read it.
- */
-interface Later<M> {
-  protocolOf(this: void, message: M): number;
-}
-
 type Problem = string | undefined;
 
 /**
@@ -76,11 +65,6 @@ export interface Descriptor<M, T extends Taker = Taker> {
    * The byte that identifies this kind of message in a frame. It never changes, and is never reused for another kind.
    */
   readonly number: number;
-  /**
-   * The protocol version in which this kind of message last changed. Its frames carry that version instead of the
-   * newest one, so that earlier releases can still read them.
-   */
-  readonly protocol: number | Later<M>["protocolOf"];
   readonly size: Size;
   readonly senders: readonly Sender[];
   readonly taker: T;
@@ -103,11 +87,7 @@ export interface Descriptor<M, T extends Taker = Taker> {
    */
   check(this: void, message: M, valid: ValueChecks): Problem;
   write(this: void, writer: Writer, message: M): void;
-  /**
-   * Decodes the message. `protocol` is the version in its frame: a message of an older version lacks the fields that
-   * later versions have appended.
-   */
-  read(this: void, reader: Reader, protocol: number): M;
+  read(this: void, reader: Reader): M;
 }
 
 /**
@@ -116,13 +96,11 @@ export interface Descriptor<M, T extends Taker = Taker> {
  * `"caller"` the responses that it waits for.
  */
 export type Described<Table, T extends Taker = Taker> = {
-  [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader, protocol: number): infer M }
-    ? M
-    : never;
+  [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader): infer M } ? M : never;
 }[keyof Table];
 
 type Given<M> = Pick<Descriptor<M>, "number" | "size" | "write" | "read"> &
-  Partial<Pick<Descriptor<M>, "protocol" | "senders" | "carries" | "check">>;
+  Partial<Pick<Descriptor<M>, "senders" | "carries" | "check">>;
 
 /**
  * Describes a message that a member or a joining node sends to a member on its own initiative, rather than as a
@@ -166,7 +144,7 @@ export function declared<Table extends Readonly<Record<string, Pick<Descriptor<o
 ): WithKinds<Table> {
   for (const [kind, descriptor] of Object.entries(table)) {
     const { read } = descriptor;
-    descriptor.read = (reader, protocol) => Object.assign({ kind }, read(reader, protocol));
+    descriptor.read = (reader) => Object.assign({ kind }, read(reader));
   }
   return table as unknown as WithKinds<Table>;
 }
@@ -183,15 +161,6 @@ function described<M, T extends Taker>(
   sender: Sender,
   needs?: Descriptor<M>["needs"],
 ): Descriptor<M, T> {
-  const {
-    number,
-    protocol = BASE_PROTOCOL,
-    size,
-    senders = [sender],
-    carries = "states",
-    check = noProblem,
-    write,
-    read,
-  } = given;
-  return { number, protocol, size, senders, taker, carries, needs, check, write, read };
+  const { number, size, senders = [sender], carries = "states", check = noProblem, write, read } = given;
+  return { number, size, senders, taker, carries, needs, check, write, read };
 }

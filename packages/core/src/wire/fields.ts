@@ -3,7 +3,7 @@
  * from that list.
  *
  * ```ts
- * const page = fields({ more: flag, hashes: list(u64), epoch: since(2, uvarint, 0) });
+ * const page = fields({ more: flag, hashes: list(u64), epoch: uvarint });
  * type Page = ValueOf<typeof page>; // { more: boolean; hashes: readonly bigint[]; epoch: number }
  * ```
  *
@@ -15,14 +15,11 @@ import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOne
 
 export interface Field<T> {
   write(this: void, writer: Writer, value: T): void;
-  /**
-   * Decodes the value. `protocol` is the sender's protocol version, by default the latest. Throws a `MalformedError`
-   * for bytes that no correct sender writes.
-   */
-  read(this: void, reader: Reader, protocol?: number): T;
+  /** Throws a `MalformedError` for bytes that no correct sender writes. */
+  read(this: void, reader: Reader): T;
 }
 
-export type ValueOf<F> = F extends { read(reader: Reader, protocol: number): infer T } ? T : never;
+export type ValueOf<F> = F extends { read(reader: Reader): infer T } ? T : never;
 
 type Table<F = Field<unknown>> = Readonly<Record<string, F>>;
 
@@ -47,6 +44,11 @@ export const uvarint: Field<number> = { write: (writer, n) => writer.uvarint(n),
 export const string: Field<string> = { write: (writer, s) => writer.string(s), read: (reader) => reader.string() };
 export const blob: Field<Uint8Array> = { write: (writer, b) => writer.blob(b), read: (reader) => reader.blob() };
 
+/** Exactly `size` bytes, without a length before them. */
+export function raw(size: number): Field<Uint8Array> {
+  return { write: (writer, bytes) => writer.raw(bytes), read: (reader) => reader.raw(size) };
+}
+
 /**
  * An enumeration, encoded as one byte: the value's index in `values`. So new values may only be appended to that list.
  */
@@ -61,7 +63,7 @@ export function oneOf<const T extends string>(values: readonly T[]): Field<T> {
 export function list<T>(item: Field<T>, most?: number): Field<readonly T[]> {
   return {
     write: (writer, items) => writeList(writer, items, (each) => item.write(writer, each)),
-    read: (reader, protocol) => readList(reader, () => item.read(reader, protocol), most),
+    read: (reader) => readList(reader, () => item.read(reader), most),
   };
 }
 
@@ -72,9 +74,9 @@ export function fields<T extends Table>(table: T): Field<ObjectOf<T>> {
     write(writer, object: Table<unknown>) {
       for (const [name, field] of entries) field.write(writer, object[name]);
     },
-    read(reader, protocol) {
+    read(reader) {
       const object: Record<string, unknown> = {};
-      for (const [name, field] of entries) object[name] = field.read(reader, protocol);
+      for (const [name, field] of entries) object[name] = field.read(reader);
       return object as ObjectOf<T>;
     },
   };
@@ -87,7 +89,7 @@ export function joined<A extends object, B extends object>(first: Field<A>, seco
       first.write(writer, object);
       second.write(writer, object);
     },
-    read: (reader, protocol) => ({ ...first.read(reader, protocol), ...second.read(reader, protocol) }),
+    read: (reader) => ({ ...first.read(reader), ...second.read(reader) }),
   };
 }
 
@@ -98,7 +100,7 @@ export function joined<A extends object, B extends object>(first: Field<A>, seco
 export function mapped<T, Wire>(field: Field<Wire>, toWire: (value: T) => Wire, fromWire: (wire: Wire) => T): Field<T> {
   return {
     write: (writer, value) => field.write(writer, toWire(value)),
-    read: (reader, protocol) => fromWire(field.read(reader, protocol)),
+    read: (reader) => fromWire(field.read(reader)),
   };
 }
 
@@ -136,7 +138,7 @@ function flagged<T>(isSet: (value: T) => boolean, body: Field<T>, unset: T): Fla
       writeFlags(writer, isSet(value));
       if (isSet(value)) body.write(writer, value);
     },
-    read: (reader, protocol) => (readBits(reader, 1) === 1 ? body.read(reader, protocol) : unset),
+    read: (reader) => (readBits(reader, 1) === 1 ? body.read(reader) : unset),
   };
 }
 
@@ -159,45 +161,12 @@ export function packed<T extends Table<Flagged<unknown>>>(table: T): Field<Objec
       writeFlags(writer, ...entries.map(([name, { isSet }]) => isSet(object[name])));
       for (const [name, { isSet, body }] of entries) if (isSet(object[name])) body.write(writer, object[name]);
     },
-    read(reader, protocol) {
+    read(reader) {
       const bits = readBits(reader, entries.length);
       const object: Record<string, unknown> = {};
       for (const [at, [name, { body, unset }]] of entries.entries())
-        object[name] = hasFlag(bits, at) ? body.read(reader, protocol) : unset;
+        object[name] = hasFlag(bits, at) ? body.read(reader) : unset;
       return object as ObjectOf<T>;
     },
-  };
-}
-
-// A later protocol version may add fields only at the end of a message (decision 47). The next three functions are the
-// ways to declare such a field.
-
-/**
- * A field that was added in protocol version `first`, and is always written. A message of an older version lacks it,
- * and decodes as if the value were `before`.
- */
-export function since<T>(first: number, field: Field<T>, before: NoInfer<T>): Field<T> {
-  return {
-    write: field.write,
-    read: (reader, protocol = Infinity) => (protocol < first ? before : field.read(reader, protocol)),
-  };
-}
-
-/**
- * An optional last field of a message, whose presence is shown by the protocol version in the frame's header. The field
- * is written unless it is undefined. A message that has it must be sent with the protocol version `first`, and one
- * without it with a lower version. The message's descriptor must see to that, in its `protocol`.
- */
-export function announcedBy<T>(first: number, field: Field<T>): Field<T | undefined> {
-  return since(first, { write: trailing(field).write, read: field.read }, undefined);
-}
-
-/** An optional last field. It is written unless it is undefined, and read only if the message has bytes left. */
-export function trailing<T>(field: Field<T>): Field<T | undefined> {
-  return {
-    write(writer, value) {
-      if (value !== undefined) field.write(writer, value);
-    },
-    read: (reader, protocol) => (reader.remaining > 0 ? field.read(reader, protocol) : undefined),
   };
 }

@@ -5,25 +5,13 @@
  * request; and the time left for the request, so that no node works on requests that have expired.
  */
 import { MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
-import { BASE_PROTOCOL } from "./descriptor.js";
-import type { AllowedFrames, MessageSet } from "./message-set.js";
+import type { AllowedFrames, Encoder, MessageSet } from "./message-set.js";
 import type { Envelope, Message } from "./messages.js";
+import { isSpoken, PROTOCOL_VERSION } from "./protocol.js";
 
 export const FRAME_MAGIC = 0x4b56; // "KV"
 /** The first two bytes of an HTTP response. They show that the connection was opened to the HTTP port by mistake. */
 const HTTP_MAGIC = 0x4854; // "HT"
-/** The version of the packages, used in error messages about incompatible releases. `npm run release` sets it. */
-export const RELEASE = "0.6.0";
-/**
- * The newest protocol version. It is incremented when a message changes for the first time after a release (decision
- * 47).
- */
-export const PROTOCOL_VERSION = 6;
-/**
- * The protocol version of the frame in which members send their greeting. Release 0.3 accepts it, and release 0.2,
- * which is too old to join them, refuses it.
- */
-export const MEMBERS_PROTOCOL = 4;
 /**
  * The number of the message `refused`. It is the same in all protocol versions, so that any release can tell any other
  * why they cannot work together.
@@ -41,12 +29,7 @@ const PIECE_BYTES = 512;
 export const NO_CLUSTER = 0n;
 
 /** Appends a frame: magic u16, version u8, kind u8, payload bytes u32, request id u32, deadline ms u32, cluster id u64, payload. */
-export function encodeFrame(
-  messages: MessageSet<Message>,
-  writer: Writer,
-  clusterId: bigint,
-  envelope: Envelope,
-): void {
+export function encodeFrame(encoder: Encoder<Message>, writer: Writer, clusterId: bigint, envelope: Envelope): void {
   const start = writer.length;
   writer.u16(FRAME_MAGIC);
   writer.u16(0);
@@ -55,23 +38,16 @@ export function encodeFrame(
   // Round the deadline up, because 0 would mean that no response is expected.
   writer.u32(Math.min(Math.ceil(envelope.deadlineMs), U32_MAX));
   writer.u64(clusterId);
-  const kind = messages.encode(writer, envelope.message);
-  writer.patchU8(start + 2, messages.protocolOf(kind, envelope.message));
+  const { message } = envelope;
+  const kind = encoder.encode(writer, message);
+  // A greeting has the same form in all releases, and its header tells which release the sender runs.
+  const protocol = message.kind === "hello" ? (message.protocol ?? PROTOCOL_VERSION) : encoder.protocolOf(message);
+  writer.patchU8(start + 2, protocol);
   writer.patchU8(start + 3, kind);
   writer.patchU32(start + 4, writer.length - start - FRAME_HEADER_BYTES);
 }
 
-/** Whether frames of this version of the protocol are accepted: those of this release, of earlier ones and of the next. */
-export function isSpoken(protocol: number): boolean {
-  return protocol > 0 && protocol <= PROTOCOL_VERSION + 1;
-}
-
 export interface Frame {
-  /**
-   * The protocol version in this frame's header, if it is older than {@link BASE_PROTOCOL}, the version of release 0.2.
-   * Undefined for all other frames.
-   */
-  readonly earlierProtocol?: number | undefined;
   readonly clusterId: bigint;
   readonly envelope: Envelope;
 }
@@ -98,6 +74,11 @@ export class FrameParser {
    * The kinds of frame that the other side may send from now on, with their maximum sizes. Undefined allows all kinds.
    */
   allowed: AllowedFrames | undefined;
+  /**
+   * Encodes the frames that go the other way on this connection. The side that opens a connection sends requests before
+   * it has the other side's greeting, so this begins with the form of release 0.6, which both releases read.
+   */
+  encoder: Encoder<Message>;
   #isEnded = false;
 
   /** `frameBytesMax` includes the header. It may be raised once the other side has been identified. */
@@ -105,7 +86,9 @@ export class FrameParser {
     readonly messages: MessageSet<Message>,
     readonly text: TextCodec,
     public frameBytesMax: number,
-  ) {}
+  ) {
+    this.encoder = messages.release06;
+  }
 
   /** The estimated memory that the buffered fragments of an incomplete frame take. */
   get heldBytes(): number {
@@ -214,8 +197,9 @@ export class FrameParser {
     // Leftover bytes are an error, except in a frame from a newer release, which may have appended fields (decision
     // 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
-    const earlierProtocol = protocol < BASE_PROTOCOL ? protocol : undefined;
-    return { earlierProtocol, clusterId, envelope: { requestId, deadlineMs, message } };
+    if (message.kind !== "hello") return { clusterId, envelope: { requestId, deadlineMs, message } };
+    if (protocol >= PROTOCOL_VERSION) this.encoder = this.messages;
+    return { clusterId, envelope: { requestId, deadlineMs, message: { ...message, protocol } } };
   }
 }
 

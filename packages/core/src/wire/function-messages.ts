@@ -24,7 +24,6 @@ export interface FunctionReply {
 export const functionMessages = {
   "run-function": request<RunFunction>({
     number: 215,
-    protocol: 3,
     size: "any",
     carries: "no-state",
     check: ({ id }, valid) => valid.id(id),
@@ -51,7 +50,6 @@ export const functionMessages = {
   }),
   "function-reply": reply<FunctionReply>({
     number: 216,
-    protocol: 3,
     size: "any",
     write(writer, { result, isRepeat }) {
       writer.blob(result);

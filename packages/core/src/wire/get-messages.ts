@@ -1,4 +1,5 @@
 /** A client's request to read one key, which goes to a coordinator, and the response. */
+import type { Reader, Writer } from "../base/bytes.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
@@ -84,43 +85,47 @@ export const getMessages = {
     size: "any",
     // Validate the state, because the node that forwarded the read passes this response on to its client unchanged.
     check: ({ body }, valid) => valid.state(body),
-    write(writer, message) {
-      writer.blob(message.body);
-      writer.blob(message.context);
-      writer.u8(message.needed);
-      writer.u8(message.received);
-      writeCount(writer, message.fallbacks, message.trace !== undefined);
-      if (message.trace !== undefined) writeTrace(writer, message.trace);
-      const { merging, expiredStamp, version } = message;
-      writeFlags(writer, merging !== undefined, expiredStamp !== undefined, version !== undefined);
-      if (merging !== undefined) writer.string(merging);
-      if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
-      if (version !== undefined) writer.string(version);
-    },
-    read(reader, protocol) {
-      const body = reader.blob();
-      const context = reader.blob();
-      const needed = reader.u8();
-      const received = reader.u8();
-      const last = reader.u8();
-      const trace = isTraced(last) ? readTrace(reader) : undefined;
-      const more = protocol > 1 ? readBits(reader, 3) : 0;
-      const merging = hasFlag(more, 0) ? reader.string() : undefined;
-      const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
-      const fallbacks = countOf(last);
-      const version = hasFlag(more, 2) ? reader.string() : undefined;
-      const answer = {
-        kind: "got" as const,
-        body,
-        context,
-        needed,
-        received,
-        fallbacks,
-        merging,
-        expiredStamp,
-        version,
-      };
-      return trace === undefined ? answer : { ...answer, trace };
-    },
+    write: writeGot,
+    read: readGot,
   }),
 };
+
+export function writeGot(writer: Writer, message: Got): void {
+  writer.blob(message.body);
+  writer.blob(message.context);
+  writer.u8(message.needed);
+  writer.u8(message.received);
+  writeCount(writer, message.fallbacks, message.trace !== undefined);
+  if (message.trace !== undefined) writeTrace(writer, message.trace);
+  const { merging, expiredStamp, version } = message;
+  writeFlags(writer, merging !== undefined, expiredStamp !== undefined, version !== undefined);
+  if (merging !== undefined) writer.string(merging);
+  if (expiredStamp !== undefined) writer.uvarint(expiredStamp);
+  if (version !== undefined) writer.string(version);
+}
+
+export function readGot(reader: Reader): Got {
+  const body = reader.blob();
+  const context = reader.blob();
+  const needed = reader.u8();
+  const received = reader.u8();
+  const last = reader.u8();
+  const trace = isTraced(last) ? readTrace(reader) : undefined;
+  const more = readBits(reader, 3);
+  const merging = hasFlag(more, 0) ? reader.string() : undefined;
+  const expiredStamp = hasFlag(more, 1) ? readStamp(reader) : undefined;
+  const fallbacks = countOf(last);
+  const version = hasFlag(more, 2) ? reader.string() : undefined;
+  const answer = {
+    kind: "got" as const,
+    body,
+    context,
+    needed,
+    received,
+    fallbacks,
+    merging,
+    expiredStamp,
+    version,
+  };
+  return trace === undefined ? answer : { ...answer, trace };
+}

@@ -1,7 +1,7 @@
 /** The messages with which each connection begins (handshake.ts). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { present, readOneOf, writeOneOf } from "./codec-parts.js";
-import { BASE_PROTOCOL, declared, unserved } from "./descriptor.js";
+import { declared, unserved } from "./descriptor.js";
 import { fields, string, type ValueOf } from "./fields.js";
 
 /**
@@ -28,8 +28,7 @@ export interface Hello {
   /**
    * 48 random bits, drawn when the sender's process started. They let a node recognise that it has connected to itself.
    *
-   * A client sends its protocol version here instead, or 0 before release 0.4. It cannot put that version into the
-   * frame's header, because members of release 0.2 would refuse the frame.
+   * A client sends its protocol version here instead, because that is where a node of release 0.6 looks for it.
    */
   readonly process: number;
   /**
@@ -42,15 +41,15 @@ export interface Hello {
   /** Only between members: the random data that the other side must include in the proof of its identity. */
   readonly challenge?: Challenge | undefined;
   /**
-   * Only in greetings between members that speak protocol version 6: what the sender knows about the members' past
+   * Only in greetings between members: what the sender knows about the members' past
    * starts, encoded as `greetingMarks`. By comparing that, they can detect a node that runs on a copy of a data
    * directory.
    */
   readonly marks?: Uint8Array | undefined;
   /**
-   * The protocol version in the header of this greeting's frame. Members put a newer version there when they greet each
-   * other, so that a release which is too old closes the connection. Undefined in greetings to clients and joining
-   * nodes, and in those from releases up to 0.3.
+   * The protocol version in the header of this greeting's frame, by default this release's. It is the sender's own
+   * version, so that a release which is too old refuses the connection. Only release 0.6 sends a lower one, and
+   * an older joining node gets one.
    */
   readonly protocol?: number | undefined;
 }
@@ -72,7 +71,6 @@ const NO_CHALLENGE = 0;
 export const greetingMessages = {
   hello: unserved<Hello>({
     number: 1,
-    protocol: ({ protocol = BASE_PROTOCOL }) => protocol,
     size: "small",
     senders: ["stranger"],
     write(writer, message) {
@@ -87,12 +85,8 @@ export const greetingMessages = {
       else if (marks !== undefined) writer.u8(NO_CHALLENGE);
       if (marks !== undefined) writer.blob(marks);
     },
-    read(reader, protocol) {
-      const who = {
-        role: readOneOf(reader, roles),
-        name: reader.string(),
-        ...(protocol > BASE_PROTOCOL && { protocol }),
-      };
+    read(reader) {
+      const who = { role: readOneOf(reader, roles), name: reader.string() };
       const hello = { kind: "hello", ...who, instance: reader.u48(), process: reader.u48() } as const;
       if (reader.remaining === 0) return hello;
       const text = reader.string();

@@ -10,6 +10,8 @@ import { MalformedError } from "../base/bytes.js";
 import { NO_CLUSTER, type Frame } from "./frame.js";
 import type { Hello, Proof } from "./messages.js";
 import { refusalKindOf, refusalWords, UNPROVEN, type RefusalKind } from "./refusal.js";
+import { PROTOCOL_VERSION } from "./protocol.js";
+import { BASE_PROTOCOL } from "./release-0.6/codecs.js";
 
 /**
  * What the transport must do with a frame that it has received.
@@ -151,6 +153,16 @@ export class Handshake {
     return "challenged";
   }
 
+  /**
+   * A joining node of an earlier release gets an answer that every release reads. Otherwise one that is too old would
+   * retry for ever instead of asking to join, and being told its upgrade step.
+   */
+  #answerTo(hello: Hello): Hello {
+    const own = this.host.hello(hello);
+    const { role, protocol = PROTOCOL_VERSION } = hello;
+    return role === "joiner" && protocol < PROTOCOL_VERSION ? { ...own, protocol: BASE_PROTOCOL } : own;
+  }
+
   #judge(hello: Hello): Verdict {
     const certified = this.certified();
     const reason =
@@ -159,7 +171,7 @@ export class Handshake {
         : this.host.doubt?.(hello, certified, this.#own, this.remote);
     if (reason !== undefined) return this.#refuse(reason);
     this.hello = hello;
-    if (this.side === "acceptor") this.next = this.#own === undefined ? this.host.hello(hello) : undefined;
+    if (this.side === "acceptor") this.next = this.#own === undefined ? this.#answerTo(hello) : undefined;
     else if (this.#own !== undefined && hello.challenge !== undefined) this.next = this.host.prove?.(this.#own, hello);
     return "greeted";
   }

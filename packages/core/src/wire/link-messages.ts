@@ -13,6 +13,7 @@ const { batchKeysMax, bucketsMax } = linkLimits;
 
 /** The fields with which every request on behalf of a link begins. */
 const ofLink = {
+  /** Empty in the requests for copies that a subscription makes. */
   link: string,
   /**
    * A hash of the link's pairing (which two clusters it connects), and of its buckets' kinds and conflict modes. A
@@ -22,7 +23,7 @@ const ofLink = {
 };
 export type OfLink = Pick<AskFeed, keyof typeof ofLink>;
 
-const feedPage = fields({
+export const feedPage = fields({
   entries: list(fields({ number: feedNumber, id: blob, digest: u64, bytes: u32 }), batchKeysMax),
   hasMore: flag,
   /**
@@ -53,7 +54,6 @@ export type ShownCopy = ValueOf<typeof shownCopy>;
 export const linkMessages = declared({
   "link-feed": request({
     number: 230,
-    protocol: 3,
     size: "small",
     carries: "no-state",
     ...fields({
@@ -79,7 +79,6 @@ export const linkMessages = declared({
   }),
   "link-feed-said": reply({
     number: 231,
-    protocol: 3,
     size: "list",
     ...fields({
       /**
@@ -107,7 +106,6 @@ export const linkMessages = declared({
   }),
   "link-copies": request({
     number: 232,
-    protocol: 3,
     size: "list",
     carries: "no-state",
     ...fields({
@@ -127,20 +125,18 @@ export const linkMessages = declared({
   }),
   "link-copies-said": reply({
     number: 233,
-    protocol: 3,
     size: "any",
     ...fields({ copies: list(shownCopy, batchKeysMax) }),
   }),
   "link-store": request({
     number: 234,
-    protocol: 3,
     size: "any",
     carries: "writes",
     ...fields({ ...ofLink, states: list(fields({ id: blob, epoch: uvarint, body: blob }), batchKeysMax) }),
     check: ({ states }, valid) => valid.ids(states),
   }),
   /** One text for each state in the `link-store` request: why it was not stored, or empty if it is on disk. */
-  "link-stored": reply({ number: 235, protocol: 3, size: "list", ...fields({ problems: list(string, batchKeysMax) }) }),
+  "link-stored": reply({ number: 235, size: "list", ...fields({ problems: list(string, batchKeysMax) }) }),
 });
 
 export type AskFeed = ValueOf<(typeof linkMessages)["link-feed"]>;

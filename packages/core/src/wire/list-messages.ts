@@ -1,11 +1,10 @@
 /**
- * Requests between members that concern many keys at once: pages of keys, pages of conflicts, and the number of keys in
+ * Requests between members that concern many keys at once: pages of conflicts, and the number of keys in
  * each bucket.
  */
 import { sharedLimits } from "../base/limits.js";
 import { declared, reply, request } from "./descriptor.js";
 import {
-  announcedBy,
   blob,
   fields,
   flag,
@@ -13,22 +12,12 @@ import {
   mapped,
   oneOf,
   optional,
-  since,
   string,
   u16,
   u64,
   uvarint,
   type ValueOf,
 } from "./fields.js";
-import { senderEpoch } from "./ring-messages.js";
-
-const listedKey = fields({
-  id: blob,
-  digest: u64,
-  /** The number of siblings with a value. */
-  live: uvarint,
-});
-export type ListedKey = ValueOf<typeof listedKey>;
 
 export const conflictOrders = ["key", "newest", "oldest"] as const;
 export type ConflictOrder = (typeof conflictOrders)[number];
@@ -58,37 +47,54 @@ const counts = list(fields({ partition: u16, count: uvarint }));
 
 const mergeFilter = mapped(
   oneOf(["all", "waiting", "merging"]),
-  (merges: boolean | undefined) => (merges ? "merging" : "waiting"),
+  (merges: boolean | undefined) => (merges === undefined ? "all" : merges ? "merging" : "waiting"),
   (filter) => (filter === "all" ? undefined : filter === "merging"),
 );
 
-export const listMessages = declared({
+export const conflictsFields = {
+  /** The bucket whose conflicts to list, or empty for all buckets. */
+  bucket: string,
+  order: oneOf(conflictOrders),
   /**
-   * Asks an owner for a page of a partition's keys, ordered by their hash and then their id. The page begins after the
-   * key that `fromHash` and `afterId` identify.
+   * A list of conflicts normally has the keys with several values. This says whether it also has the keys with only
+   * one value, which was written concurrently with a delete.
    */
-  list: request({
-    number: 17,
-    size: "small",
-    carries: "no-state",
-    ...fields({
-      partition: u16,
-      /** Only ids with this prefix are listed. It is `bucket/prefix` in UTF-8. */
-      prefix: blob,
-      fromHash: u64,
-      /** The last id of the previous page, whose hash is `fromHash`. Empty for the first page. */
-      afterId: blob,
-      limit: uvarint,
-      epoch: senderEpoch,
-    }),
-    check: ({ partition, limit }, valid) => valid.partition(partition) ?? valid.count(limit, "listLimitMax"),
-  }),
-  listed: reply({
-    number: 18,
-    size: "any",
-    ...fields({ status: oneOf(["ok", "unknown"]), more: flag, keys: list(listedKey) }),
-    check: ({ keys }, valid) => valid.ids(keys),
-  }),
+  deletes: flag,
+  /** The list includes only conflicts that began at this time or earlier, in milliseconds since the epoch. */
+  untilMs: uvarint,
+  scope: oneOf(conflictScopes),
+  /** The hashes of the keys to include if `scope` is `only`, or to leave out if it is `except`. */
+  hashes: list(u64),
+  /**
+   * `afterMs` and `afterId` identify the last conflict of the previous page. The id is empty for the first page.
+   */
+  afterMs: uvarint,
+  afterId: blob,
+  limit: uvarint,
+  /**
+   * If true, lists only the keys whose siblings merge automatically. If false, lists only those whose siblings
+   * don't.
+   */
+  merges: mergeFilter,
+};
+
+export const conflictsListedFields = {
+  more: flag,
+  conflicts: list(conflictEntry),
+  /**
+   * The total number of conflicts on all pages, for each partition. They are given by partition because the owners
+   * of a partition count the same conflicts, which must not be added up.
+   */
+  counts,
+  /**
+   * A request to list conflicts may ask only for keys whose siblings merge automatically, or only for the rest (its
+   * filter `merges`). If that filter was applied, this counts the keys that are not listed. `others` are those that
+   * the filter excluded, and `unchecked` those whose siblings the member has not yet tried to merge.
+   */
+  leftOut: optional(fields({ others: counts, unchecked: counts })),
+};
+
+export const listMessages = declared({
   /** Asks for the number of live keys that a node holds, by bucket. */
   inventory: request({ number: 19, size: "small", carries: "no-state", ...fields({}) }),
   inventoried: reply({
@@ -97,7 +103,7 @@ export const listMessages = declared({
     ...fields({
       buckets: list(fields({ name: string, keys: uvarint }), sharedLimits.inventoryMax),
       /** True if the member started only a moment ago, and has not counted the keys of all its partitions yet. */
-      isPartial: since(2, flag, false),
+      isPartial: flag,
     }),
     check: ({ buckets }, valid) => valid.each(buckets, ({ name }) => valid.bucket(name)),
   }),
@@ -106,58 +112,16 @@ export const listMessages = declared({
     number: 21,
     size: "small",
     carries: "no-state",
-    ...fields({
-      /** The bucket whose conflicts to list, or empty for all buckets. */
-      bucket: string,
-      order: oneOf(conflictOrders),
-      /**
-       * A list of conflicts normally has the keys with several values. This says whether it also has the keys with only
-       * one value, which was written concurrently with a delete.
-       */
-      deletes: flag,
-      /** The list includes only conflicts that began at this time or earlier, in milliseconds since the epoch. */
-      untilMs: uvarint,
-      scope: oneOf(conflictScopes),
-      /** The hashes of the keys to include if `scope` is `only`, or to leave out if it is `except`. */
-      hashes: list(u64),
-      /**
-       * `afterMs` and `afterId` identify the last conflict of the previous page. The id is empty for the first page.
-       */
-      afterMs: uvarint,
-      afterId: blob,
-      limit: uvarint,
-      /**
-       * If true, lists only the keys whose siblings merge automatically. If false, lists only those whose siblings
-       * don't. Members of protocol 2 ignore this filter.
-       */
-      merges: announcedBy(3, mergeFilter),
-    }),
-    protocol: ({ merges }) => (merges === undefined ? 2 : 3),
+    ...fields(conflictsFields),
     check: ({ bucket, limit }, valid) =>
       (bucket === "" ? undefined : valid.bucket(bucket)) ?? valid.count(limit, "listLimitMax"),
   }),
   "conflicts-listed": reply({
     number: 22,
     size: "any",
-    ...fields({
-      more: flag,
-      conflicts: list(conflictEntry),
-      /**
-       * The total number of conflicts on all pages, for each partition. They are given by partition because the owners
-       * of a partition count the same conflicts, which must not be added up.
-       */
-      counts,
-      /**
-       * A request to list conflicts may ask only for keys whose siblings merge automatically, or only for the rest (its
-       * filter `merges`). If that filter was applied, this counts the keys that are not listed. `others` are those that
-       * the filter excluded, and `unchecked` those whose siblings the member has not yet tried to merge.
-       */
-      leftOut: announcedBy(3, optional(fields({ others: counts, unchecked: counts }))),
-    }),
-    protocol: ({ leftOut }) => (leftOut === undefined ? 2 : 3),
+    ...fields(conflictsListedFields),
     check: ({ conflicts }, valid) => valid.ids(conflicts),
   }),
 });
 
-export type ListKeys = ValueOf<typeof listMessages.list>;
 export type ListedConflicts = ValueOf<(typeof listMessages)["conflicts-listed"]>;

@@ -1,21 +1,6 @@
 /** Gossip between members, and the messages by which a node joins a cluster. */
-import { present } from "./codec-parts.js";
 import { declared, request, unserved } from "./descriptor.js";
-import {
-  blob,
-  fields,
-  list,
-  mapped,
-  string,
-  trailing,
-  u32,
-  u48,
-  u64,
-  u8,
-  uvarint,
-  type Field,
-  type ValueOf,
-} from "./fields.js";
+import { blob, fields, list, mapped, optional, string, u32, u48, u64, u8, uvarint, type ValueOf } from "./fields.js";
 
 /** A member's clocks, sent with each gossip message: milliseconds since the epoch. */
 const clocks = fields({
@@ -34,20 +19,19 @@ const clocksOrZeros = mapped(
   (clock) => (clock.wallMs > 0 ? clock : undefined),
 );
 
-/**
- * The newest protocol version of a joining node. Releases before protocol 3 do not send this field, so for them it is
- * the version of their frame.
- */
-const latestProtocol: Field<number> = {
-  write: u8.write,
-  read: (reader, protocol = Infinity) => (protocol < 3 ? protocol : reader.u8()),
+export const welcomeFields = {
+  clusterId: u64,
+  secret: blob,
+  partitions: u32,
+  replicas: u8,
+  gossip: blob,
+  /**
+   * The current assignments of all partitions, encoded. A node that has just joined needs them to know which
+   * members store each key.
+   */
+  owners: blob,
+  memberKey: optional(blob),
 };
-
-const keyUnlessEmpty = mapped(
-  trailing(blob),
-  (key: Uint8Array | undefined) => (key?.length ? key : undefined),
-  (key) => key && present(key),
-);
 
 export const membershipMessages = declared({
   /** One of the three messages of a gossip round, encoded by gossip/codec.ts. */
@@ -61,11 +45,10 @@ export const membershipMessages = declared({
   /** Asks to become a member, or to replace a member of this name that is down. */
   join: request({
     number: 15,
-    protocol: 3,
     size: "small",
     senders: ["joiner"],
     carries: "no-state",
-    ...fields({ name: string, instance: u48, zone: string, weight: uvarint, protocol: latestProtocol }),
+    ...fields({ name: string, instance: u48, zone: string, weight: uvarint, protocol: u8 }),
   }),
   /**
    * Accepts a new member. It contains the cluster's permanent settings: its id and secret, the numbers of partitions
@@ -75,19 +58,7 @@ export const membershipMessages = declared({
   welcome: unserved({
     number: 16,
     size: "any",
-    ...fields({
-      clusterId: u64,
-      secret: blob,
-      partitions: u32,
-      replicas: u8,
-      gossip: blob,
-      /**
-       * The current assignments of all partitions, encoded. A node that has just joined needs them to know which
-       * members store each key.
-       */
-      owners: blob,
-      memberKey: keyUnlessEmpty,
-    }),
+    ...fields(welcomeFields),
   }),
   /** The response to `join` from a node that has no cluster yet either, and is still asking its own seeds. */
   waiting: unserved({

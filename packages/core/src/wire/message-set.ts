@@ -5,6 +5,8 @@
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { Descriptor, Sender, Size } from "./descriptor.js";
+import { PROTOCOL_VERSION } from "./protocol.js";
+import { Release06, type Differences } from "./release-0.6/codecs.js";
 
 /**
  * The maximum frame size, including the header, indexed by the number of the message kind. It is 0 or undefined for a
@@ -18,7 +20,16 @@ const bytesMax: Readonly<Record<Size, number>> = {
   any: Infinity,
 };
 
-export class MessageSet<Message extends { readonly kind: string }> {
+/** Writes messages in the form that one release reads. */
+export interface Encoder<Message> {
+  /** Appends the message's bytes and returns the number of its kind. */
+  encode(writer: Writer, message: Message): number;
+  /** The protocol version for the header of the message's frame. It tells the receiver which form the bytes have. */
+  protocolOf(message: Message): number;
+}
+
+export class MessageSet<Message extends { readonly kind: string }> implements Encoder<Message> {
+  readonly release06: Release06<Message>;
   readonly #byKind: Readonly<Record<string, Descriptor<Message>>>;
   /**
    * The descriptors, indexed by the number of their kind. This is an array rather than a map for speed, because it is
@@ -28,7 +39,8 @@ export class MessageSet<Message extends { readonly kind: string }> {
   readonly #allowed = new Map<Sender, AllowedFrames>();
 
   /** `descriptors` maps each message kind to its descriptor. Only messages of these kinds may be encoded. */
-  constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>) {
+  constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>, differences: Differences<Message>) {
+    this.release06 = new Release06(descriptors, differences);
     this.#byKind = descriptors;
     for (const descriptor of Object.values(descriptors)) this.#byNumber[descriptor.number] = descriptor;
   }
@@ -37,12 +49,10 @@ export class MessageSet<Message extends { readonly kind: string }> {
     return (this.#byKind[kind] as Descriptor<Message>).number;
   }
 
-  protocolOf(number: number, message: Message): number {
-    const { protocol } = this.#byNumber[number] as Descriptor<Message>;
-    return typeof protocol === "number" ? protocol : protocol(message);
+  protocolOf(): number {
+    return PROTOCOL_VERSION;
   }
 
-  /** Appends the message's bytes and returns the number of its kind. */
   encode(writer: Writer, message: Message): number {
     const descriptor = this.#byKind[message.kind] as Descriptor<Message>;
     descriptor.write(writer, message);
@@ -52,10 +62,12 @@ export class MessageSet<Message extends { readonly kind: string }> {
   /**
    * Decodes a message of the kind with this `number`. `protocol` is the version in its frame, by default the latest.
    */
-  decode(number: number, reader: Reader, protocol = Infinity): Message {
+  decode(number: number, reader: Reader, protocol = PROTOCOL_VERSION): Message {
+    const read = protocol < PROTOCOL_VERSION ? this.release06.readerOf(number) : undefined;
+    if (read !== undefined) return read(reader);
     const descriptor = this.#byNumber[number];
     if (descriptor === undefined) throw new MalformedError(`message kind ${number}: unknown to this version`);
-    return descriptor.read(reader, protocol);
+    return descriptor.read(reader);
   }
 
   /**
@@ -71,6 +83,7 @@ export class MessageSet<Message extends { readonly kind: string }> {
       const most = isUnknown ? sharedLimits.helloBytesMax : bytesMax[size];
       if (senders.includes(sender)) frames[number] = most;
     }
+    this.release06.allowOwnKinds(sender, frames);
     this.#allowed.set(sender, frames);
     return frames;
   }

@@ -10,18 +10,24 @@ import { MessageSet } from "./message-set.js";
 import type { Message } from "./messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
+import { codecsOfClients } from "./release-0.6/clients.js";
 import { routingMessages } from "./routing-messages.js";
+import { subscriptionMessages } from "./subscription-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { watchMessages } from "./watch-messages.js";
 
-export const messagesOfClients = new MessageSet<Message>({
-  ...clientMessages,
-  ...failureMessages,
-  ...getMessages,
-  ...greetingMessages,
-  ...putMessages,
-  ...rangeMessages,
-  ...routingMessages,
-  ...transactionMessages,
-  ...watchMessages,
-});
+export const messagesOfClients = new MessageSet<Message>(
+  {
+    ...clientMessages,
+    ...failureMessages,
+    ...getMessages,
+    ...greetingMessages,
+    ...putMessages,
+    ...rangeMessages,
+    ...routingMessages,
+    ...subscriptionMessages,
+    ...transactionMessages,
+    ...watchMessages,
+  },
+  codecsOfClients,
+);

@@ -8,10 +8,11 @@ import { failureMessages } from "./failure-messages.js";
 import { getMessages } from "./get-messages.js";
 import { greetingMessages } from "./greeting-messages.js";
 import { hintMessages } from "./hint-messages.js";
+import { historyMessages } from "./history-messages.js";
+import { leaderMessages } from "./leader-messages.js";
 import { linkMessages } from "./link-messages.js";
 import { listMessages } from "./list-messages.js";
 import { membershipMessages } from "./membership-messages.js";
-import { MessageSet } from "./message-set.js";
 import { outbidMessages } from "./outbid-messages.js";
 import { putMessages } from "./put-messages.js";
 import { rangeMessages } from "./range-messages.js";
@@ -20,8 +21,6 @@ import { functionMessages } from "./function-messages.js";
 import { permitMessages } from "./permit-messages.js";
 import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
-import { limitedPutMessages } from "./limited-put.js";
-import { aliasMessages } from "./release-0.2/alias-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
 import { ringMessages } from "./ring-messages.js";
@@ -32,6 +31,7 @@ import { streamMessages } from "./stream-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
 import { subscriptionMessages } from "./subscription-messages.js";
+import { topicMessages } from "./topic-messages.js";
 import { watchMessages } from "./watch-messages.js";
 
 export type { Failed } from "./failure-messages.js";
@@ -49,8 +49,6 @@ export type { Pull, Pulled } from "./transfer-messages.js";
 
 const topics = {
   ...adminMessages,
-  ...aliasMessages,
-  ...limitedPutMessages,
   ...clientMessages,
   ...cutMessages,
   ...exchangeMessages,
@@ -58,6 +56,7 @@ const topics = {
   ...getMessages,
   ...greetingMessages,
   ...hintMessages,
+  ...historyMessages,
   ...linkMessages,
   ...listMessages,
   ...membershipMessages,
@@ -79,7 +78,9 @@ const topics = {
   ...streamMessages,
   ...transferMessages,
   ...watchMessages,
+  ...topicMessages,
   ...subscriptionMessages,
+  ...leaderMessages,
 };
 
 /**
@@ -98,8 +99,6 @@ export type MessageFor<T extends Taker> = Described<typeof topics, T>;
 export const descriptors = topics satisfies {
   readonly [K in MessageKind]: Descriptor<MessageOf<K>>;
 } as Readonly<Record<MessageKind, Descriptor<Message>>>;
-
-export const allMessages = new MessageSet<Message>(descriptors);
 
 /**
  * A message with its request id. `deadlineMs` is the time left for the request when the message is sent, rather than a

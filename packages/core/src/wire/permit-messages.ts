@@ -12,7 +12,6 @@ export const permitMessages = declared({
    */
   "ask-permit": request({
     number: 217,
-    protocol: 4,
     size: "small",
     carries: "no-state",
     ...fields({
@@ -25,7 +24,7 @@ export const permitMessages = declared({
     }),
     check: ({ partition }, valid) => valid.partition(partition),
   }),
-  permit: reply({ number: 218, protocol: 4, size: "small", ...fields({}) }),
+  permit: reply({ number: 218, size: "small", ...fields({}) }),
 });
 
 export type AskPermit = ValueOf<(typeof permitMessages)["ask-permit"]>;

@@ -15,9 +15,9 @@ import {
   writeOneOf,
   writeQuorum,
 } from "./codec-parts.js";
-import { getMessages, type Got } from "./get-messages.js";
+import { readGot, writeGot, type Got } from "./get-messages.js";
 import { clientRequest, declared, reply, request, unserved, type ValueChecks } from "./descriptor.js";
-import type { ValueOf } from "./fields.js";
+import { fields, string, uvarint, type ValueOf } from "./fields.js";
 import { pageRequest } from "./page-request.js";
 
 /** Asks for a page of one key's items. An empty cursor means the first page. */
@@ -32,6 +32,8 @@ export interface ClientRange {
   readonly limit: number;
   readonly r: QuorumArg | undefined;
   readonly cursor: string;
+  /** Asks only for the number of results in the page. A node of release 0.6 sends the results anyway. */
+  readonly isCount?: boolean | undefined;
 }
 
 export interface ClientRangeSaid {
@@ -44,6 +46,8 @@ export interface ClientRangeSaid {
 const pageMessages = declared({
   /** Asks for a page of a bucket's keys with their values. In an ordered bucket, the page has items. */
   "client-entries": clientRequest({ number: 150, size: "small", needs: ["list", "read"], ...pageRequest }),
+  /** The response to a range query or a find with `isCount`. `cursor` is empty after the last page. */
+  "client-counted": unserved({ number: 154, size: "list", ...fields({ count: uvarint, cursor: string }) }),
 });
 export type ClientEntries = ValueOf<(typeof pageMessages)["client-entries"]>;
 
@@ -76,6 +80,8 @@ export interface ClientFind {
   readonly limit: number;
   readonly r: QuorumArg | undefined;
   readonly cursor: string;
+  /** As in {@link ClientRange}. */
+  readonly isCount?: boolean | undefined;
 }
 
 export interface ClientFindSaid {
@@ -184,7 +190,7 @@ export interface AskCandidates extends Asked {
   /**
    * Names a group of keys: all those whose hashes begin with these 16 bits. If it is set, the response should include a
    * `witness`: a hash of the member's copies of those keys, by which the requester can tell whether they are up to
-   * date. Members of protocol 2 ignore it.
+   * date.
    */
   readonly group?: number | undefined;
 }
@@ -215,14 +221,14 @@ function writeEntry(writer: Writer, { key, sort, got }: ListedValue): void {
   writer.string(key);
   writeFlags(writer, sort !== undefined);
   if (sort !== undefined) writer.string(sort);
-  getMessages.got.write(writer, got);
+  writeGot(writer, got);
 }
 
 function readEntry(reader: Reader): ListedValue {
   return {
     key: reader.string(),
     sort: readFlags(reader, 1)(0) ? reader.string() : undefined,
-    got: getMessages.got.read(reader, 2),
+    got: readGot(reader),
   };
 }
 
@@ -306,13 +312,12 @@ export const rangeMessages = {
   }),
   "client-find": clientRequest<ClientFind>({
     number: 152,
-    protocol: 4,
     // This needs more than the size class `small`, because in an ordered bucket a cursor contains the key twice.
     size: "list",
     needs: ["list", "read"],
     write(writer, message) {
       for (const text of [message.bucket, message.index, message.filter]) writer.string(text);
-      writeFlags(writer, message.reverse, message.key !== undefined);
+      writeFlags(writer, message.reverse, message.key !== undefined, message.isCount === true);
       if (message.key !== undefined) writer.string(message.key);
       writer.uvarint(message.limit);
       writeQuorum(writer, message.r);
@@ -322,17 +327,27 @@ export const rangeMessages = {
       const bucket = reader.string();
       const index = reader.string();
       const filter = reader.string();
-      const has = readFlags(reader, 2);
+      const has = readFlags(reader, 3);
       const key = has(1) ? reader.string() : undefined;
       const limit = reader.uvarint();
       const r = readQuorum(reader);
       const cursor = reader.string();
-      return { kind: "client-find", bucket, index, key, filter, reverse: has(0), limit, r, cursor };
+      return {
+        kind: "client-find",
+        bucket,
+        index,
+        key,
+        filter,
+        reverse: has(0),
+        limit,
+        r,
+        cursor,
+        ...(has(2) && { isCount: true }),
+      };
     },
   }),
   "client-find-said": unserved<ClientFindSaid>({
     number: 153,
-    protocol: 4,
     size: "any",
     write(writer, message) {
       writeList(writer, message.items, (item) => {
@@ -353,7 +368,7 @@ export const rangeMessages = {
     needs: "read",
     write(writer, message) {
       for (const text of [message.bucket, message.key, message.prefix, message.start]) writer.string(text);
-      writeFlags(writer, message.reverse, message.end !== undefined);
+      writeFlags(writer, message.reverse, message.end !== undefined, message.isCount === true);
       if (message.end !== undefined) writer.string(message.end);
       writer.uvarint(message.limit);
       writeQuorum(writer, message.r);
@@ -364,12 +379,24 @@ export const rangeMessages = {
       const key = reader.string();
       const prefix = reader.string();
       const start = reader.string();
-      const has = readFlags(reader, 2);
+      const has = readFlags(reader, 3);
       const end = has(1) ? reader.string() : undefined;
       const limit = reader.uvarint();
       const r = readQuorum(reader);
       const cursor = reader.string();
-      return { kind: "client-range", bucket, key, prefix, start, end, reverse: has(0), limit, r, cursor };
+      return {
+        kind: "client-range",
+        bucket,
+        key,
+        prefix,
+        start,
+        end,
+        reverse: has(0),
+        limit,
+        r,
+        cursor,
+        ...(has(2) && { isCount: true }),
+      };
     },
   }),
   "client-range-said": unserved<ClientRangeSaid>({
@@ -378,13 +405,13 @@ export const rangeMessages = {
     write(writer, message) {
       writeList(writer, message.items, ({ sort, got }) => {
         writer.string(sort);
-        getMessages.got.write(writer, got);
+        writeGot(writer, got);
       });
       writer.string(message.cursor);
     },
     read: (reader) => ({
       kind: "client-range-said",
-      items: readList(reader, () => ({ sort: reader.string(), got: getMessages.got.read(reader, 2) })),
+      items: readList(reader, () => ({ sort: reader.string(), got: readGot(reader) })),
       cursor: reader.string(),
     }),
   }),
@@ -400,7 +427,6 @@ export const rangeMessages = {
   }),
   names: request<AskNames>({
     number: 168,
-    protocol: 3,
     size: "list",
     carries: "no-state",
     check: checkRange,
@@ -412,7 +438,6 @@ export const rangeMessages = {
   }),
   items: request<AskItems>({
     number: 169,
-    protocol: 5,
     size: "list",
     carries: "no-state",
     check: (message, valid) => checkRange(message, valid) ?? valid.ids(message.ids.map((id) => ({ id }))),
@@ -432,7 +457,6 @@ export const rangeMessages = {
   }),
   candidates: request<AskCandidates>({
     number: 164,
-    protocol: 3,
     size: "list",
     carries: "no-state",
     check: ({ bucket, limit }, valid) => valid.bucket(bucket) ?? valid.count(limit, "listLimitMax"),
@@ -443,17 +467,16 @@ export const rangeMessages = {
       writeFlags(writer, message.group !== undefined);
       if (message.group !== undefined) writer.u16(message.group);
     },
-    read: (reader, protocol) => ({
+    read: (reader) => ({
       kind: "candidates",
       ...readAsked(reader),
       bucket: reader.string(),
       index: reader.string(),
-      group: protocol > 2 && readFlags(reader, 1)(0) ? reader.u16() : undefined,
+      group: readFlags(reader, 1)(0) ? reader.u16() : undefined,
     }),
   }),
   "candidates-said": reply<CandidatesSaid>({
     number: 165,
-    protocol: 3,
     size: "list",
     write(writer, message) {
       writer.blob(message.covered);
@@ -466,15 +489,14 @@ export const rangeMessages = {
       writeFlags(writer, witness.sum !== undefined);
       if (witness.sum !== undefined) writer.u64(witness.sum);
     },
-    read: (reader, protocol) => ({
+    read: (reader) => ({
       kind: "candidates-said",
       covered: reader.blob(),
       positions: readList(reader, () => reader.blob()),
       more: readFlags(reader, 1)(0),
-      witness:
-        protocol > 2 && readFlags(reader, 1)(0)
-          ? { epoch: reader.uvarint(), sum: readFlags(reader, 1)(0) ? reader.u64() : undefined }
-          : undefined,
+      witness: readFlags(reader, 1)(0)
+        ? { epoch: reader.uvarint(), sum: readFlags(reader, 1)(0) ? reader.u64() : undefined }
+        : undefined,
     }),
   }),
 };

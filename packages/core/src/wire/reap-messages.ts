@@ -1,7 +1,7 @@
 /** Messages between members about the reaping of tombstones (decision 23). */
 import { MalformedError } from "../base/bytes.js";
 import { reapAnswers, reapSteps } from "../base/reap-answers.js";
-import { BASE_PROTOCOL, declared, reply, request, type Described } from "./descriptor.js";
+import { declared, reply, request, type Described } from "./descriptor.js";
 import {
   blob,
   fields,
@@ -11,9 +11,7 @@ import {
   oneOf,
   optional,
   packed,
-  since,
   string,
-  trailing,
   u16,
   u64,
   uvarint,
@@ -53,6 +51,19 @@ const partitionSaid = joined(
   fields({ noted: list(string) }),
 );
 
+export const reapFields = {
+  step: oneOf(reapSteps),
+  partition: u16,
+  /** The epoch of the assignment that the sender knows. */
+  epoch: uvarint,
+  records: list(fields({ id: blob, digest: u64 })),
+  /**
+   * Set if the request is about removing expired values, and not tombstones. It then has one time for each listed
+   * record. The record itself stays, and only its values that had expired by that time are concerned.
+   */
+  expiredByMs: optional(expiries),
+};
+
 export const reapMessages = declared({
   /**
    * Asks another owner of the partition to take one of the steps by which tombstones are reaped, for each of the listed
@@ -63,21 +74,7 @@ export const reapMessages = declared({
     // This needs the largest size class, because a full batch of the longest possible ids has over 6 MB.
     size: "any",
     carries: "no-state",
-    ...fields({
-      step: oneOf(reapSteps),
-      partition: u16,
-      /** The epoch of the assignment that the sender knows. */
-      epoch: uvarint,
-      records: list(fields({ id: blob, digest: u64 })),
-      /**
-       * Set if the request is about removing expired values, and not tombstones. It then has one time for each listed
-       * record. The record itself stays, and only its values that had expired by that time are concerned. The field
-       * needs a frame of protocol 5. A member of protocol 4 ignores it, and one of protocol 3 would close the
-       * connection.
-       */
-      expiredByMs: trailing(expiries),
-    }),
-    protocol: ({ expiredByMs }) => (expiredByMs === undefined ? BASE_PROTOCOL : 5),
+    ...fields(reapFields),
     check: ({ partition, records, expiredByMs = records }, valid) =>
       expiredByMs.length === records.length
         ? (valid.partition(partition) ?? valid.each(records, ({ id }) => valid.idIn(partition, id)))
@@ -104,10 +101,9 @@ export const reapMessages = declared({
       epoch: uvarint,
       /**
        * The partitions for which the sender wants to prove that no older state is in flight, so that it can reap their
-       * tombstones. Undefined while the cluster has members of protocol 1, in which case the proof covers all
-       * partitions at once.
+       * tombstones. If it is undefined, the proof covers all partitions at once.
        */
-      about: since(2, optional(quiescenceScope), undefined),
+      about: optional(quiescenceScope),
     }),
     check: ({ about }, valid) => valid.each(about?.partitions ?? [], ({ partition }) => valid.partition(partition)),
   }),
@@ -135,7 +131,7 @@ export const reapMessages = declared({
        * For each partition whose tombstones the requester wants to reap, what this member knows about copies of that
        * partition's keys. Present only if the request named partitions, in its field `about`.
        */
-      partitions: since(2, optional(list(partitionSaid)), undefined),
+      partitions: optional(list(partitionSaid)),
     }),
   }),
 });

@@ -1,6 +1,4 @@
 /** Messages by which members search and copy each other's journals of receipts (decision 81). */
-import { MalformedError } from "../base/bytes.js";
-import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
 import { declared, reply, request } from "./descriptor.js";
 import {
   blob,
@@ -12,11 +10,9 @@ import {
   optional,
   optionalFlag,
   packed,
-  trailing,
   u16,
   u48,
   uvarint,
-  type Field,
   type ValueOf,
 } from "./fields.js";
 
@@ -53,15 +49,6 @@ const excerpt = fields({
 });
 export type Excerpt = ValueOf<typeof excerpt>;
 
-const deletion: Field<Stamp> = {
-  write: uvarint.write,
-  read(reader) {
-    const stamp = readStamp(reader);
-    if (stamp === NO_STAMP) throw new MalformedError("a deletion without a stamp");
-    return stamp;
-  },
-};
-
 /**
  * The maximum number of operation ids in one `find-receipts` request. It exceeds the number of operations in one
  * consensus round.
@@ -81,19 +68,11 @@ export const receiptMessages = declared({
       id: blob,
       of: oneOf(receiptKinds),
       ids: list(blob, IDS_MAX),
-      /**
-       * Set if the key is a register whose bucket was deleted: the timestamp of that deletion. Only members of release
-       * 0.4 send it. If the key's state was written after the deletion, the receiver then ignores the receipts in that
-       * state, and searches only its journal.
-       */
-      deletedAt: trailing(deletion),
     }),
-    protocol: ({ deletedAt }) => (deletedAt === undefined ? 3 : 4),
     check: ({ id }, valid) => valid.id(id),
   }),
   "receipts-reply": reply({
     number: 203,
-    protocol: 3,
     size: "any",
     ...joined(
       fields({ receipts: list(blob) }),
@@ -113,17 +92,15 @@ export const receiptMessages = declared({
   }),
   "pull-excerpt": request({
     number: 204,
-    protocol: 3,
     size: "small",
     carries: "no-state",
     ...fields({ partition: u16, after: uvarint }),
     check: ({ partition }, valid) => valid.partition(partition),
   }),
-  "excerpt-reply": reply({ number: 205, protocol: 3, size: "any", ...excerpt }),
+  "excerpt-reply": reply({ number: 205, size: "any", ...excerpt }),
   /** Sends a part of a partition's journal for the receiver to store. The response is `stored`. */
   "store-excerpt": request({
     number: 206,
-    protocol: 3,
     size: "any",
     carries: "no-state",
     ...joined(fields({ partition: u16 }), excerpt),

@@ -9,7 +9,7 @@ import { readBallot, readTerm, writeBallot, writeTerm, type Ballot, type Term } 
 import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";
-import { blob, fields, optional, uvarint, type Field, type ValueOf } from "./fields.js";
+import { blob, fields, type Field, type ValueOf } from "./fields.js";
 
 /**
  * Phase 1 of Paxos for a whole partition: asks an owner to promise that it will accept nothing from a term lower than
@@ -142,33 +142,6 @@ export interface Proposed {
 const ballot: Field<Ballot> = { write: writeBallot, read: readBallot };
 
 const rareMessages = declared({
-  /**
-   * Asks for the older receipts that are no longer in a register's state, up to the one with the ballot `upTo`. Only
-   * earlier releases send and serve this request.
-   */
-  archive: request({
-    number: 126,
-    size: "small",
-    carries: "no-state",
-    ...fields({ id: blob, upTo: ballot }),
-    check: ({ id }, valid) => valid.id(id),
-  }),
-  "archive-said": reply({
-    number: 127,
-    size: "any",
-    ...fields({
-      /**
-       * The encoded receipts of a register's past operations, ending with that of the operation with the requested
-       * ballot. Empty if the owner does not have them.
-       */
-      receipts: blob,
-      /**
-       * Identifies the newest of the register's receipts that the owner has discarded, so that older ones may be
-       * missing from this response too. That receipt was created at least `agoMs` ago.
-       */
-      horizon: optional(fields({ ballot, atSeconds: uvarint, agoMs: uvarint })),
-    }),
-  }),
   /**
    * Asks an owner for the result of the operation that ran on the register `id` with this `ballot`, so that a retry of
    * the operation can get the same response. A result is normally part of the operation's receipt, but a long one is

@@ -3,7 +3,7 @@
  * earlier write.
  */
 import { MalformedError } from "../base/bytes.js";
-import { OPERATION_ID_BYTES, readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
+import { readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, type ValueOf } from "./fields.js";
 import { readByAssignment, writeByAssignment, type ByAssignment } from "./ring-messages.js";
@@ -140,13 +140,13 @@ export const replicaMessages = {
       writeByAssignment(writer, message);
       writer.blob(message.remembered ?? NOTHING);
     },
-    read: (reader, protocol) => ({
+    read: (reader) => ({
       kind: "store",
       id: reader.blob(),
       body: reader.blob(),
       complete: readFlags(reader, 1)(0),
       ...readByAssignment(reader),
-      ...(protocol > 1 && rememberedIn(reader.blob())),
+      ...rememberedIn(reader.blob()),
     }),
   }),
   stored: reply<Stored>({
@@ -156,25 +156,6 @@ export const replicaMessages = {
     read: (reader) => ({ kind: "stored", status: readOneOf(reader, storedStatuses) }),
   }),
   ...declared({
-    /**
-     * Asks a replica whether it remembers the write with this operation id, although that write's version has since
-     * been replaced. A coordinator sends it for a retry if the key's state has no trace of an earlier attempt. Only
-     * earlier releases send and serve this request.
-     */
-    recall: request({
-      number: 28,
-      size: "small",
-      carries: "no-state",
-      ...fields({ id: blob, operationId: blob }),
-      check: ({ id, operationId }, valid) =>
-        operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
-    }),
-    /**
-     * The response to `recall`, which asks a replica whether it has applied the write with a given operation id to a
-     * key. `operations` has the replica's receipts for that write, encoded by versions/past-operation.ts, and is empty
-     * if it has none.
-     */
-    recalled: reply({ number: 29, size: "list", ...fields({ operations: blob }) }),
     /**
      * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has.
      * Whichever owner gets a retry of such a write recognizes it, and does not apply it again. So a counter in the

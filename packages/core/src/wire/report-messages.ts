@@ -3,69 +3,37 @@
  * report, or a report in JSON that is asked for by its name, such as an API's statistics on its clients' requests.
  */
 import { faultKinds } from "../base/failure.js";
-import { withSort, writeSort } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
-import {
-  fields,
-  flag,
-  joined,
-  list,
-  oneOf,
-  optional,
-  packed,
-  since,
-  string,
-  u16,
-  unsent,
-  uvarint,
-  type ValueOf,
-} from "./fields.js";
+import { fields, flag, joined, list, oneOf, optional, packed, string, u16, uvarint, type ValueOf } from "./fields.js";
+
+export const tombstoneFields = { bucket: string, key: string, sort: optional(string), since: uvarint, why: string };
 
 /** One member's part of the risk report. Ages are in milliseconds, and `since` is in milliseconds since the epoch. */
-const risks = fields({
+export const riskFields = {
   upMs: uvarint,
   filling: list(u16),
   damaged: uvarint,
   hints: uvarint,
   oldestHintAgeMs: uvarint,
   tombstones: uvarint,
-  oldestTombstone: optional(
-    fields({ bucket: string, key: string, sort: unsent<string>(), since: uvarint, why: string }),
-  ),
+  oldestTombstone: optional(fields(tombstoneFields)),
   compared: list(fields({ name: string, agoMs: uvarint })),
   faults: list(fields({ kind: oneOf(faultKinds), count: uvarint, agoMs: uvarint, id: string, isLasting: flag })),
   /**
    * The partitions in which the member may have lost writes that it had voted for in consensus. They are a subset of
    * `filling`, the partitions that it is still copying from other owners.
    */
-  emptied: since(2, list(u16), []),
+  emptied: list(u16),
   /**
    * For each bucket, how many keys the member stores that were written as if the bucket were of another kind, such as
    * eventually consistent keys in a strongly consistent bucket.
    */
-  strays: since(2, list(fields({ bucket: string, keys: uvarint })), []),
+  strays: list(fields({ bucket: string, keys: uvarint })),
   /** The member's keys that have the most items, in ordered buckets. */
-  collections: since(2, list(fields({ bucket: string, key: string, items: uvarint })), []),
-});
-
-/**
- * Encodes a member's report on risks to its data (`risks`), followed by the sort key of its oldest tombstone. The sort
- * key comes last because release 0.1 does not know it. That release does not say in which partitions it may have lost
- * consensus votes (`emptied`) either. So that is assumed of all partitions that it is still copying (`filling`).
- */
-const risksWithSort: typeof risks = {
-  write(writer, said) {
-    risks.write(writer, said);
-    if (said.oldestTombstone !== undefined) writeSort(writer, said.oldestTombstone.sort);
-  },
-  read(reader, protocol) {
-    const said = risks.read(reader, protocol);
-    if (protocol === 1) return { ...said, emptied: said.filling };
-    return { ...said, oldestTombstone: said.oldestTombstone && withSort(reader, said.oldestTombstone) };
-  },
+  collections: list(fields({ bucket: string, key: string, items: uvarint })),
 };
 
-const progress = packed({
+export const riskProgress = packed({
   /**
    * After a start, a member asks the others to confirm that it does not run on an old copy of its data directory. This
    * is true while too few of them have done so. The member may not vote in consensus until then.
@@ -84,7 +52,7 @@ export const reportMessages = declared({
   "risk-said": reply({
     number: 75,
     size: "list",
-    ...joined(risksWithSort, since(2, progress, { isUnconfirmed: false, isIndexing: false })),
+    ...joined(fields(riskFields), riskProgress),
     check: ({ filling, emptied, strays }, valid) =>
       valid.each([...filling, ...emptied], (partition) => valid.partition(partition)) ??
       valid.each(strays, ({ bucket }) => valid.bucket(bucket)),

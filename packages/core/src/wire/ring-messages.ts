@@ -1,7 +1,7 @@
 /** Messages between members about the assignments of partitions (decision 18), which ring/assignment-codec.ts encodes. */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { declared, reply, request } from "./descriptor.js";
-import { blob, fields, flag, list, mapped, since, string, u16, u64, uvarint, type ValueOf } from "./fields.js";
+import { blob, fields, flag, list, mapped, string, u16, u64, uvarint, type ValueOf } from "./fields.js";
 
 /** Identifies the assignment that the sender used to choose the replicas for a request. */
 export interface ByAssignment {
@@ -25,11 +25,11 @@ export function readByAssignment(reader: Reader): ByAssignment {
  * The field in a request about a whole partition that gives the epoch of the partition's assignment, as the sender
  * knows it.
  */
-export const senderEpoch = since(2, uvarint, 0);
+export const senderEpoch = uvarint;
 
 /** Encoded assignments that are proposed but not yet in effect. If there are none, an empty blob is sent. */
 const proposals = mapped(
-  since(2, blob, new Uint8Array()),
+  blob,
   (proposed: Uint8Array | undefined) => proposed ?? new Uint8Array(),
   (bytes) => (bytes.length === 0 ? undefined : bytes),
 );
@@ -80,8 +80,7 @@ export const ringMessages = declared({
       newer: blob,
       /**
        * The next assignment of a partition is first stored as a proposal, before it takes effect. These are the
-       * proposals that the responding member has stored for the partitions in `seen`. Release 0.1 stores none, and
-       * omits this field.
+       * proposals that the responding member has stored for the partitions in `seen`.
        */
       proposed: proposals,
     }),

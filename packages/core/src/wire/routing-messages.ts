@@ -2,8 +2,8 @@
  * Messages by which a client finds the owners of a key, checks that a node is alive, and proves that it is still
  * waiting for a request.
  */
-import { BASE_PROTOCOL, clientRequest, declared, reply, request, unserved } from "./descriptor.js";
-import { fields, flag, list, string, trailing, u32, uvarint, type ValueOf } from "./fields.js";
+import { clientRequest, declared, reply, request, unserved } from "./descriptor.js";
+import { fields, flag, list, optional, string, u32, uvarint, type ValueOf } from "./fields.js";
 
 /**
  * A point in time at one member: a reading of its monotonic clock, and the number of bucket deletions that it had heard
@@ -63,17 +63,15 @@ export const routingMessages = declared({
        * Only in the last frame of a member that stops: the id of the last request that it has read on this connection, or 0.
        * Later requests had no effect (I913).
        */
-      lastRead: trailing(u32),
+      lastRead: optional(u32),
     }),
-    protocol: ({ lastRead }) => (lastRead === undefined ? BASE_PROTOCOL : 4),
   }),
   /**
-   * The response to a ping from a peer that speaks protocol version 6. It tells that peer whether the responding member
+   * The response to a ping. It tells the sender whether the responding member
    * is slow (decision 99).
    */
   status: reply({
     number: 207,
-    protocol: 6,
     size: "small",
     ...fields({
       /** The current latency of the member's disk. */
@@ -88,7 +86,6 @@ export const routingMessages = declared({
    */
   "seems-slow": request({
     number: 208,
-    protocol: 6,
     size: "small",
     carries: "no-state",
     ...fields({ name: string }),
@@ -97,9 +94,9 @@ export const routingMessages = declared({
   /**
    * Tells a client that its request was not executed, because it may have been delayed for so long that the client has
    * given up on it (decision 89). A client that is still waiting echoes this message's fields in `sending-again`, and
-   * repeats the request. Only clients of protocol 5 or later get it.
+   * repeats the request.
    */
-  "send-again": unserved({ number: 114, protocol: 5, size: "small", ...moment }),
+  "send-again": unserved({ number: 114, size: "small", ...moment }),
   /**
    * A client sends this when a node has asked it to repeat a request that may have been delayed (`send-again`). It
    * echoes the point in time that the node gave there. That proves to the node that all further frames on this
@@ -107,7 +104,6 @@ export const routingMessages = declared({
    */
   "sending-again": clientRequest({
     number: 115,
-    protocol: 5,
     size: "small",
     carries: "no-state",
     needs: "credential",

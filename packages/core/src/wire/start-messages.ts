@@ -3,7 +3,7 @@
  * 25).
  */
 import { declared, reply, request } from "./descriptor.js";
-import { announcedBy, blob, fields, list, oneOf, u48, u64, uvarint, type ValueOf } from "./fields.js";
+import { blob, fields, list, oneOf, optional, u48, u64, uvarint, type ValueOf } from "./fields.js";
 
 export const startAnswers = ["fine", "later", "unknown"] as const;
 export type StartAnswer = (typeof startAnswers)[number];
@@ -63,6 +63,15 @@ export const greetingMarks = fields({
 });
 export type GreetingMarks = ValueOf<typeof greetingMarks>;
 
+export const startSaidFields = {
+  answer: oneOf(startAnswers),
+  /**
+   * The signed ticks (progress counters) that the requesting node has earlier sent to this member. If one is ahead
+   * of the requester's disk, its data directory is an old copy.
+   */
+  ticks: optional(list(tickMark)),
+};
+
 export const startMessages = declared({
   /**
    * A starting node asks whether the receiver knows of a later start of this instance than those in `starts`, the last
@@ -78,22 +87,14 @@ export const startMessages = declared({
   "start-said": reply({
     number: 77,
     size: "small",
-    ...fields({
-      answer: oneOf(startAnswers),
-      /**
-       * The signed ticks (progress counters) that the requesting node has earlier sent to this member. If one is ahead
-       * of the requester's disk, its data directory is an old copy.
-       */
-      ticks: announcedBy(5, list(tickMark)),
-    }),
-    protocol: ({ ticks }) => (ticks === undefined ? 2 : 5),
+    ...fields(startSaidFields),
   }),
   /**
    * Asks the receiver to store the sender's latest signed *tick*, a counter that rises as the sender writes to its
    * disk. If the sender later starts with a lower tick than this, its data directory is an old copy. The response is
    * `start-said`, with the verdict `fine` once the tick is stored.
    */
-  tick: request({ number: 247, protocol: 5, size: "small", carries: "no-state", ...fields({ mark: tickMark }) }),
+  tick: request({ number: 247, size: "small", carries: "no-state", ...fields({ mark: tickMark }) }),
 });
 
 export type AskStart = ValueOf<typeof startMessages.start>;

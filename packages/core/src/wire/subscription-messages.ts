@@ -1,135 +1,83 @@
 /**
- * Messages for watches. The node to which a watching client is connected subscribes, at each member, to the changes of
- * the watched keys (decision 98). Members of protocol 4 have no subscriptions, and are polled with the request
- * `changes` instead.
+ * A worker's requests about its subscription (decision 114). It sends them to any node, which forwards them to the
+ * member that leads the subscription.
  */
-import { declared, reply, request } from "./descriptor.js";
-import { fields, flag, list, oneOf, optional, string, u48, uvarint, type ValueOf } from "./fields.js";
-import { notice } from "./watch-messages.js";
+import { clientRequest, declared, reply } from "./descriptor.js";
+import { fields, flag, joined, list, optional, string, uvarint, type ValueOf } from "./fields.js";
+import { keyChange } from "./watch-messages.js";
 
-/**
- * The maximum number of topics (watched keys or prefixes) that one `subscribe` request adds, and also the maximum that
- * it removes.
- */
-export const TOPICS_MAX = 4_096;
+const named = {
+  bucket: string,
+  name: string,
+  /** How often the request was forwarded. */
+  hops: uvarint,
+  /** Set by the first node if the caller lacks the permission `list`, and so may only follow a single key. */
+  lacksList: flag,
+};
+const senders = ["client", "member"] as const;
 
-/**
- * A topic to add to a subscription. A topic is a number that stands for a watched key or prefix (node/watch/topics.ts).
- */
-const topicWish = fields({
-  topic: u48,
-  /**
-   * A member numbers its notices that a key has changed. If this is set, the subscriber also asks for past notices
-   * about the key or prefix that it is adding: those with a number above `after`, up to `upTo`.
-   */
-  earlier: optional(fields({ after: uvarint, upTo: uvarint })),
-});
-export type TopicWish = ValueOf<typeof topicWish>;
-
-const topicReach = fields({
-  /**
-   * A member numbers its change notifications. The request has subscribed to a further key or prefix. With this
-   * response, the subscriber has every notification for that key or prefix whose number is above this one.
-   */
-  from: uvarint,
-  /**
-   * A response to a subscription may include past change notifications for a newly watched key or prefix: those
-   * numbered above `from`. This is true if the member has dropped all older ones, so that asking for more is useless.
-   */
-  isFloor: flag,
-});
-export type TopicReach = ValueOf<typeof topicReach>;
+export const failingKey = fields({ key: string, sort: optional(string), failures: uvarint, problem: string });
+export type FailingKey = ValueOf<typeof failingKey>;
 
 export const subscriptionMessages = declared({
-  subscribe: request({
-    number: 174,
-    protocol: 5,
-    size: "list",
-    carries: "no-state",
-    ...fields({
-      bucket: string,
-      /**
-       * `begin` replaces any subscription that the sender has, `continue` updates it, and `end` cancels it. `end` needs
-       * no response.
-       */
-      step: oneOf(["begin", "continue", "end"]),
-      /**
-       * `ownBoot` counts the starts of the subscribing node, and `turn` increases with each of its requests. Together
-       * they order its requests, so that the receiving member can ignore one that arrives after a newer one.
-       */
-      ownBoot: uvarint,
-      turn: uvarint,
-      /**
-       * Asks for the member's notices of changed keys that have a number above `after`. Those numbers begin anew at
-       * each start of the member, and `boot` says from which start `after` is. If there is no such notice yet, the
-       * member may wait up to `waitMs` for one.
-       */
-      boot: uvarint,
-      after: uvarint,
-      waitMs: uvarint,
-      /**
-       * `removed` and `added` are the topics to unsubscribe from and to subscribe to. A topic is a number that stands
-       * for a watched key or prefix. The subscriber repeats both lists in each request until it gets a response. The
-       * member applies `removed` first.
-       */
-      removed: list(u48, TOPICS_MAX),
-      added: list(topicWish, TOPICS_MAX),
-    }),
-    check: ({ bucket }, valid) => valid.bucket(bucket),
-  }),
-  subscribed: reply({
-    number: 175,
-    protocol: 5,
-    size: "list",
-    ...fields({
-      boot: uvarint,
-      deletedAt: uvarint,
-      /**
-       * A member numbers its change notifications. With this response, the subscriber has all notifications for its
-       * watched keys and prefixes up to and including this number. For a key or prefix that the request has just added,
-       * it has only those above the number in `reached`.
-       */
-      upTo: uvarint,
-      notices: list(notice),
-      /**
-       * One entry for each watched key or prefix that the request added to the subscription, in the same order. The
-       * member numbers its change notifications, and the entry gives the number above which the subscriber now has all
-       * notifications for that key or prefix.
-       */
-      reached: list(topicReach, TOPICS_MAX),
-      /**
-       * What the subscriber should do next.
-       * - `more`: ask again at once, because the member has further notices.
-       * - `ask`: send a request that waits for the next change (a long poll).
-       * - `rest`: send nothing, because the member will announce the next change with `changes-due`.
-       */
-      next: oneOf(["more", "ask", "rest"]),
-    }),
-    check: ({ notices }, valid) => valid.ids(notices),
-  }),
-  unsubscribed: reply({
-    number: 176,
-    protocol: 5,
+  /** Creates the subscription unless it exists. The response has no changes. */
+  "open-subscription": clientRequest({
+    number: 180,
     size: "small",
-    // Why the member has ended or refused the subscription to its changed keys. `lost`: it does not know the
-    // subscription, or has dropped notices of changes that the subscriber still needed. `full`: it has no memory for
-    // the requested keys and prefixes.
-    ...fields({ why: oneOf(["lost", "full"]) }),
+    senders,
+    carries: "no-state",
+    needs: "read",
+    ...fields({ ...named, key: string, prefix: string, isFromNow: flag, keepMs: optional(uvarint) }),
   }),
   /**
-   * Tells an idle subscriber that the member has new change notices for it. It has no response. The member repeats it
-   * until the subscriber's next `subscribe` request arrives.
+   * Reports on the changes that the worker has, and asks for up to `limit` more. Each change is leased to one worker,
+   * and named by its *ticket*.
    */
-  "changes-due": request({
-    number: 177,
-    protocol: 5,
-    size: "small",
+  "work-on-subscription": clientRequest({
+    number: 181,
+    size: "list",
+    senders,
     carries: "no-state",
-    ...fields({ bucket: string }),
-    check: ({ bucket }, valid) => valid.bucket(bucket),
+    needs: "read",
+    ...fields({
+      ...named,
+      done: list(string),
+      failed: list(fields({ ticket: string, problem: string })),
+      /** The worker is still busy with these, and needs their leases extended. */
+      working: list(string),
+      /** The worker has not begun these, and gives them back. */
+      returned: list(string),
+      limit: uvarint,
+      /** How long the node waits for a change, if it has none. */
+      waitMs: uvarint,
+    }),
+  }),
+  "delete-subscription": clientRequest({
+    number: 182,
+    size: "small",
+    senders,
+    carries: "no-state",
+    needs: "configure",
+    ...fields(named),
+  }),
+  "subscription-said": reply({
+    number: 183,
+    size: "any",
+    ...fields({
+      changes: list(joined(fields({ ticket: string }), keyChange)),
+      /**
+       * The bucket may have lost data, so all its keys will come again. One worker gets this instead of changes, and no
+       * change is delivered until its ticket is done.
+       */
+      restart: optional(fields({ ticket: string, reason: string })),
+    }),
+    check: ({ changes }, valid) => valid.each(changes, ({ got }) => valid.state(got.body)),
   }),
 });
 
-export type Subscribe = ValueOf<typeof subscriptionMessages.subscribe>;
-export type Subscribed = ValueOf<typeof subscriptionMessages.subscribed>;
-export type Unsubscribed = ValueOf<typeof subscriptionMessages.unsubscribed>;
+export type OpenSubscription = ValueOf<(typeof subscriptionMessages)["open-subscription"]>;
+export type WorkOnSubscription = ValueOf<(typeof subscriptionMessages)["work-on-subscription"]>;
+export type DeleteSubscription = ValueOf<(typeof subscriptionMessages)["delete-subscription"]>;
+export type SubscriptionRequest = OpenSubscription | WorkOnSubscription | DeleteSubscription;
+export type SubscriptionSaid = ValueOf<(typeof subscriptionMessages)["subscription-said"]>;
+export type LeasedChange = SubscriptionSaid["changes"][number];

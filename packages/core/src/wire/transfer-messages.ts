@@ -1,7 +1,18 @@
 /** Messages by which a member copies a partition from its owners, or forecasts how much would be copied (decision 18). */
 import { declared, reply, request } from "./descriptor.js";
-import { blob, fields, flag, list, since, u16, u64, uvarint, type ValueOf } from "./fields.js";
+import { blob, fields, flag, list, u16, u64, uvarint, type ValueOf } from "./fields.js";
 import { senderEpoch } from "./ring-messages.js";
+
+export const indexedFields = {
+  /**
+   * A member that copies a partition first fetches the hashes and digests of its keys, page by page. This says
+   * whether there are further keys after this page.
+   */
+  more: flag,
+  /** The number of keys in the whole partition, as far as they have been counted. */
+  total: uvarint,
+  entries: list(fields({ hash: u64, digest: u64 })),
+};
 
 export const transferMessages = declared({
   /** Asks for a page of a partition's index: hashes of keys with the digests of their states, ordered by hash. */
@@ -15,21 +26,7 @@ export const transferMessages = declared({
   indexed: reply({
     number: 56,
     size: "list",
-    ...fields({
-      /**
-       * A member that copies a partition first fetches the hashes and digests of its keys, page by page. This says
-       * whether there are further keys after this page.
-       */
-      more: flag,
-      /** The number of keys in the whole partition, as far as they have been counted. */
-      total: uvarint,
-      entries: list(fields({ hash: u64, digest: u64 })),
-      /**
-       * Only on the last page from a member of release 0.2: the receipts of replaced writes that it remembers, each
-       * with its key's hash. The new owner needs them to recognise retries (I13).
-       */
-      remembered: since(2, list(fields({ hash: u64, past: blob })), []),
-    }),
+    ...fields(indexedFields),
     check: ({ entries, more }) => indexProblem(entries, more),
   }),
   /**

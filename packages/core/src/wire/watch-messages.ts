@@ -2,6 +2,7 @@
  * Messages for watching a bucket (decision 74). A client asks one node, the *serving node*, for a page of changes. The
  * serving node asks each member which keys have changed there.
  */
+import type { KeyNames } from "../base/key-id.js";
 import type { Keys } from "../base/names.js";
 import { readBallot, writeBallot } from "../consensus/ballot.js";
 import { clientRequest, declared, reply, request, unserved } from "./descriptor.js";
@@ -45,7 +46,7 @@ export const notice = joined(
 );
 export type Notice = ValueOf<typeof notice>;
 
-const keyChange = fields({
+export const keyChange = fields({
   key: string,
   /** The item's sort key, if the bucket is ordered. */
   sort: optional(string),
@@ -53,6 +54,16 @@ const keyChange = fields({
   got: getMessages.got,
 });
 export type KeyChange = ValueOf<typeof keyChange>;
+
+export const watchedFields = {
+  /**
+   * True if the watching client may have missed changes before this page's `cursor`, and so cannot rely on what it has
+   * seen so far. The page then contains no changes.
+   */
+  isReset: flag,
+  changes: list(keyChange),
+  cursor: string,
+};
 
 export const watchMessages = declared({
   changes: request({
@@ -120,13 +131,9 @@ export const watchMessages = declared({
     number: 173,
     size: "any",
     ...fields({
-      /**
-       * True if the watching client may have missed changes before this page's `cursor`, and so cannot rely on what it
-       * has seen so far. The page then contains no changes.
-       */
-      isReset: flag,
-      changes: list(keyChange),
-      cursor: string,
+      ...watchedFields,
+      /** The cursor after each change but the last. A node of release 0.6 sends none. */
+      cursors: optional(list(string)),
     }),
   }),
 });
@@ -141,6 +148,22 @@ export type ClientWatched = ValueOf<(typeof watchMessages)["client-watched"]>;
  * sort keys of its items, and otherwise to the bucket's keys.
  */
 export type WatchScope = Pick<ClientWatch, "bucket" | "key" | "prefix">;
+
+/**
+ * The cursor that resumes a watch after the change at `index` of a page. If the page has none, that is `before`, the
+ * cursor from which the page began, so that nothing is lost.
+ */
+export function cursorAfter(
+  page: Pick<ClientWatched, "cursor" | "cursors"> & { readonly changes: readonly unknown[] },
+  index: number,
+  before: string,
+): string {
+  return index === page.changes.length - 1 ? page.cursor : (page.cursors?.[index] ?? before);
+}
+
+export function isWatched({ key, prefix }: Pick<WatchScope, "key" | "prefix">, names: KeyNames): boolean {
+  return key === "" ? names.key.startsWith(prefix) : names.key === key && (names.sort ?? "").startsWith(prefix);
+}
 
 /** The permissions that a watch needs. A watch without a `key` reveals which keys exist, so it also needs `list`. */
 export function rightsToWatch({ key }: Pick<WatchScope, "key">): readonly ("read" | "list")[] {

@@ -1,5 +1,5 @@
 /** Records of tokens: their encoding, and the laws of merging them (I157). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { rights } from "../../src/access/rights.js";
 import { encodeToken, mergeTokens, readToken, tokenProblem, type TokenRecord } from "../../src/access/token-record.js";
@@ -25,8 +25,8 @@ const record = withoutGrants.chain((token) =>
   fc.constantFrom<TokenRecord>(token, { ...token, kind: "access", grants: true }),
 );
 
-it("a record comes back from its bytes", () => {
-  fc.assert(
+it("a record comes back from its bytes", async () => {
+  await fc.assert(
     fc.property(record, (token) => {
       const reader = new Reader(testPrimitives.text, encodeToken(testPrimitives, token), 1);
       expect(readToken(reader, id)).toEqual(token);
@@ -34,8 +34,8 @@ it("a record comes back from its bytes", () => {
   );
 });
 
-it("merging is commutative, associative and idempotent, and never takes a revocation back", () => {
-  fc.assert(
+it("merging is commutative, associative and idempotent, and never takes a revocation back", async () => {
+  await fc.assert(
     fc.property(record, record, record, (a, b, c) => {
       expect(mergeTokens(a, b)).toEqual(mergeTokens(b, a));
       expect(mergeTokens(mergeTokens(a, b), c)).toEqual(mergeTokens(a, mergeTokens(b, c)));
@@ -64,8 +64,8 @@ it("a record with invalid names is refused", () => {
     expect(tokenProblem({ ...valid, ...wrong })).toBeDefined();
 });
 
-it("I540: only a record with a prefix or a grant key has a version that earlier releases pass on unread", () => {
-  fc.assert(
+it("I540: only a record with a prefix or a grant key has a version that earlier releases pass on unread", async () => {
+  await fc.assert(
     fc.property(record, (token) => {
       expect(encodeToken(testPrimitives, token)[0]).toBe(
         token.grants === true ? 3 : token.buckets.includes("z*") ? 2 : 1,

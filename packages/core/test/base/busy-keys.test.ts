@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { BusyKeys } from "../../src/base/busy-keys.js";
 import { joined } from "../../src/base/bytes.js";
@@ -8,8 +8,8 @@ const half = fc.integer({ min: -12, max: 12 });
 const step = fc.tuple(half, half, fc.option(fc.nat(), { freq: 3 }));
 const ascending = (numbers: Iterable<number>) => [...numbers].sort((a, b) => a - b);
 
-test("behaves like a Map, also while it grows", () => {
-  fc.assert(
+test("behaves like a Map, also while it grows", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 600, maxLength: 900 }), (steps) => {
       const keys = new BusyKeys<number>();
       const model = new Map<bigint, number>();

@@ -1,5 +1,5 @@
 /** Numbers are written as a `DataView` writes them, and read back from any position of a larger buffer. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, uvarintBytes, Writer } from "../../src/base/bytes.js";
 import { count } from "../counts.js";
@@ -50,8 +50,8 @@ function view(items: readonly Item[]): Uint8Array {
 }
 
 describe("numbers of a fixed size", () => {
-  test("are written as a DataView writes them, and can be read from the middle of a buffer", () => {
-    fc.assert(
+  test("are written as a DataView writes them, and can be read from the middle of a buffer", async () => {
+    await fc.assert(
       fc.property(fc.array(anyItem), fc.nat({ max: 9 }), (items, before) => {
         const writer = new Writer(text, 1);
         for (const item of items) write(writer, item);
@@ -67,8 +67,8 @@ describe("numbers of a fixed size", () => {
     );
   });
 
-  test("can be overwritten later", () => {
-    fc.assert(
+  test("can be overwritten later", async () => {
+    await fc.assert(
       fc.property(below(32), (value) => {
         const writer = new Writer(text);
         writer.u32(0xdead_beef);
@@ -82,9 +82,9 @@ describe("numbers of a fixed size", () => {
 });
 
 describe("numbers and texts of any length", () => {
-  test("are read back, and no further than the end", () => {
+  test("are read back, and no further than the end", async () => {
     const anyText = fc.oneof(fc.string({ unit: "grapheme", maxLength: 200, size: "max" }), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(53), anyText, (large, bits, value) => {
         const number = large % 2 ** bits;
         const writer = new Writer(text, 1);

@@ -1,5 +1,5 @@
 /** The hybrid clock never goes backwards, stays near the wall clock, and forgets the stamps of wrong clocks. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { HybridClock, NO_STAMP, readStamp, stampAt, stampMs, type Stamp } from "../../src/base/hlc.js";
@@ -46,13 +46,13 @@ describe("the next stamp", () => {
     expect(stampMs(clock.next(NOW_MS + 1))).toBe(NOW_MS + 1);
   });
 
-  it("exceeds its floor and all earlier stamps near the wall clock", () => {
+  it("exceeds its floor and all earlier stamps near the wall clock", async () => {
     const step = fc.record({
       wallMs: fc.oneof(fc.integer({ min: -SKEW_MS, max: SKEW_MS }), fc.integer({ min: -YEAR_MS, max: YEAR_MS })),
       floorMs: fc.option(fc.integer({ min: -YEAR_MS, max: YEAR_MS }), { nil: undefined }),
       observedMs: fc.option(fc.integer({ min: -YEAR_MS, max: YEAR_MS }), { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const clock = new HybridClock(SKEW_MS);
         for (const { wallMs, floorMs, observedMs } of steps) {

@@ -1,5 +1,5 @@
 /** The guard of JSON bodies, against `JSON.parse` (I510). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { guardedJson, withoutPause, type Extent } from "../../src/base/json-guard.js";
 import { count } from "../counts.js";
@@ -21,10 +21,10 @@ function outcomeOf(parse: () => unknown): string {
   }
 }
 
-it("in pieces, it takes and refuses what JSON.parse does", () => {
+it("in pieces, it takes and refuses what JSON.parse does", async () => {
   const token = fc.constantFrom(...'[]{},: "\\1'.split(""), "", '"__proto__":[1,2],', '"a":1,"a":[2,3],', "[1,2]");
   const edits = fc.array(fc.tuple(fc.nat(), fc.nat(2), token), { maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.nat(1), edits, fc.nat(30), (value, indent, changes, pieceBytes) => {
       let text = JSON.stringify({ a: [value, [], { é: value }], b: value }, null, indent);
       for (const [at, cut, put] of changes)

@@ -1,5 +1,5 @@
 /** The search for a syntax error agrees with `JSON.parse` (I1244). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { syntaxErrorIn } from "../../src/base/json-syntax.js";
 import { count } from "../counts.js";
@@ -13,9 +13,9 @@ const isJson = (text: string): boolean => {
   }
 };
 
-test("I1244: a text has a syntax error exactly if JSON.parse refuses it", () => {
+test("I1244: a text has a syntax error exactly if JSON.parse refuses it", async () => {
   const typo = fc.constantFrom("", ...'{}[],:"\\ \n0-.eu'.split(""));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json(), fc.nat(), fc.nat(2), typo, (json, place, removed, typed) => {
       const at = place % json.length;
       const text = json.slice(0, at) + typed + json.slice(at + removed);

@@ -1,19 +1,19 @@
 /** Pending requests behave like a map, in any order of replies. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { PendingRequests } from "@kvorum/core";
 
 const ID_END = 0xffff_ffff;
 
 describe("pending requests", () => {
-  test("behave like a map from ids to waiters", () => {
+  test("behave like a map from ids to waiters", async () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: fc.constant({ kind: "enter" } as const) },
       { weight: 2, arbitrary: fc.record({ kind: fc.constant("leave" as const), nth: fc.nat() }) },
       // Ids without a waiter: answered already, or never used.
       { weight: 1, arbitrary: fc.record({ kind: fc.constant("late" as const), back: fc.nat(500) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400 }), fc.constantFrom(0, 70, ID_END - 40), (steps, start) => {
         const room = new PendingRequests<string>(start);
         const model = new Map<number, string>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { decodeGossip, decodeOrigin, encodeOrigin } from "../../src/gossip/codec.js";
@@ -67,8 +67,8 @@ function expectOneForm(bytes: Uint8Array): void {
 }
 
 describe("the encoding of gossip", () => {
-  test("a message is decoded as it was encoded", () => {
-    fc.assert(
+  test("a message is decoded as it was encoded", async () => {
+    await fc.assert(
       fc.property(message, (one) => {
         expect(decoded(encoded(one))).toEqual(one);
       }),
@@ -76,8 +76,8 @@ describe("the encoding of gossip", () => {
     );
   });
 
-  test("random bytes are refused with a MalformedError and no other error", () => {
-    fc.assert(
+  test("random bytes are refused with a MalformedError and no other error", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(1, 2, 3), fc.uint8Array({ maxLength: 60 }), (kind, rest) => {
         expectOneForm(rest);
         expectOneForm(Uint8Array.of(1, kind, ...rest));
@@ -86,8 +86,8 @@ describe("the encoding of gossip", () => {
     );
   });
 
-  test("a message with a byte removed or added is refused; with a byte changed, it is refused or is another message's only encoding", () => {
-    fc.assert(
+  test("a message with a byte removed or added is refused; with a byte changed, it is refused or is another message's only encoding", async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), fc.integer({ min: 1, max: 255 }), (one, at, flip) => {
         const bytes = encoded(one);
         const damaged = bytes.slice();
@@ -114,12 +114,12 @@ describe("the encoding of gossip", () => {
     expect(decoded(ack2(1, entry("a", 1), entry("b", 2))).kind).toBe("ack2");
   });
 
-  test("a snapshot is decoded as it was encoded, inherited entries included", () => {
+  test("a snapshot is decoded as it was encoded, inherited entries included", async () => {
     const snapshot = (inherited: readonly GossipEntry[], own: readonly GossipEntry[]): OriginSnapshot => {
       const entries = [...inherited.map((one) => ({ ...one, key: `old/${one.key}`, version: 0 })), ...own];
       return { instance: 5, boot: 2, heartbeat: 7, base: 9, version: own.at(-1)?.version ?? 0, entries };
     };
-    fc.assert(
+    await fc.assert(
       fc.property(entriesAfter(0), entriesAfter(0), (inherited, own) => {
         const writer = new Writer(text);
         encodeOrigin(writer, snapshot(inherited, own));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Reader, Writer } from "../../src/base/bytes.js";
 import { limits } from "../../src/base/limits.js";
@@ -389,9 +389,9 @@ describe("a state that claims version v of an origin has exactly the entries tha
   test(
     "under loss, repetition, reordering, restarts and truncated deltas; and all states agree in the end",
     { timeout: 300_000 },
-    () => {
+    async () => {
       let cuts = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(step, { minLength: 40, maxLength: 160 }), (steps) => {
           const run: Run = { states: [], history: new Map(), inFlight: [] };
           for (let i = 0; i < NODES; i++) {

@@ -4,6 +4,7 @@ import type { Stamp } from "../../src/base/hlc.js";
 import { besideConflicts } from "../../src/merging/write/beside-conflicts.js";
 import { showDocument } from "../../src/merging/read/document.js";
 import { mergeVersions } from "../../src/merging/read/merge.js";
+import { changesOfWrite } from "../../src/merging/record/earlier-values.js";
 import { EMPTY_STATE } from "../../src/versions/key-state.js";
 import type { Sibling } from "../../src/versions/sibling.js";
 import { vectorBytes } from "../../src/versions/vector-codec.js";
@@ -54,6 +55,7 @@ class Key {
     const written = { value: bytesOf(JSON.stringify(after)), contentType: "application/json" };
     const made = besideConflicts(read, written, rules, {
       ...testPrimitives,
+      changes: changesOfWrite(undefined, !isAlone),
       decides: ({ path }) => decides.includes(path),
     });
     for (const { value, changes } of made) {

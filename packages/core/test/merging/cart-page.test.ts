@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { decodeRecord } from "../../src/merging/record/codec.js";
+import { isForgotten } from "../../src/merging/record/earlier-values.js";
 import type { Marks } from "../../src/merging/record/marks.js";
 import type { Run } from "../../src/merging/record/provenance.js";
 import type { ChangeNode, Earlier, PathEntry } from "../../src/merging/record/record.js";
@@ -55,7 +56,7 @@ class Printer {
   }
 
   #earlier({ since, kept }: Earlier): string {
-    const value = kept.kind === "plain" ? kept.json : kept.kind;
+    const value = isForgotten(kept) ? "a value" : kept.kind === "plain" ? kept.json : kept.kind;
     return since.length === 0 ? value : `${value} since ${this.#marks(since)}`;
   }
 

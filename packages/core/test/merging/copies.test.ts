@@ -1,6 +1,7 @@
 /** I638, I639: copied versions merge as their originals, and ask where their history is missing. */
 import { expect, test } from "vitest";
 import { copiesOf } from "../../src/merging/copies/copies.js";
+import { versionsForReaders } from "../../src/merging/copies/for-readers.js";
 import { hashOf, historiesOf, type Exported } from "../../src/merging/copies/history.js";
 import { mergeVersions } from "../../src/merging/read/merge.js";
 import { recordChanges } from "../../src/merging/write/recording.js";
@@ -30,7 +31,7 @@ function imported(given: readonly Exported[], key = new Key(RULES), keepsOthers 
 }
 
 function reading(key: Key, rules = key.rules) {
-  const merge = mergeVersions(oldestFirst(key), rules, { ...hashing, mergeText });
+  const merge = mergeVersions(versionsForReaders(oldestFirst(key), hashing), rules, { ...hashing, mergeText });
   const open = merge.open.map((path) => ({ ...path, candidates: path.candidates.map(({ value }) => value) }));
   return { value: merge.value, open, ancestor: merge.ancestor() };
 }
@@ -241,12 +242,12 @@ test("a wrong history with a right hash replaces no version", () => {
   });
 });
 
-test("no history has an overwritten secret in readable form", () => {
-  const key = forked({ password: "hunter2" }, [{ password: "a" }, { password: "b" }]);
+test("a history has the ancestor of a conflict, and no other earlier value", () => {
+  const key = forked({ password: "hunter2", pin: "4711" }, [{ password: "a" }, { password: "b" }]);
   expect(
     exported(key)
       .map(({ history }) => textOf(history))
       .join(),
-  ).not.toContain("hunter2");
-  expect(reading(imported(exported(key))).ancestor).toEqual({ value: { password: "hunter2" } });
+  ).not.toContain("4711");
+  expect(reading(imported(exported(key))).open[0]?.ancestor).toEqual({ value: "hunter2" });
 });

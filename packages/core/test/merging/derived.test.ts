@@ -1,5 +1,5 @@
 /** I1190: what a schema derives merges with the versions of writers that have no such schema, and loses nothing. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { count } from "../counts.js";
 import { meet, sites, type Site } from "./sites.js";
@@ -15,7 +15,7 @@ function migrating(site: Site, by = 0): Site {
 }
 
 it("a version without a record does not remove a field that it has never had", () => {
-  const [a, b] = sites({ count: 5, title: "milk" }, SUMS);
+  const [a, b] = sites({ count: 5, title: "milk" }, SUMS, "values");
   const read = b.read();
   const node = b.node;
   b.edit("put", { count: 5, title: "tea" }, { read, node, isForgotten: true });
@@ -37,7 +37,7 @@ it("migrations of a counter that both sides have changed are a conflict, and not
   expect(meet(migrating(a), migrating(b), c).questions).toEqual({ "/qty": [6, 7] });
 });
 
-it("no start, however wrong, makes a write fail or show another value than it has written", () => {
+it("no start, however wrong, makes a write fail or show another value than it has written", async () => {
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof({ maxDepth: 2 }, fc.constantFrom(0, 1, 7, "x", "x\ny", null), tie("object"), tie("list")),
     object: fc.dictionary(fc.constantFrom("id", "n", "s"), tie("value")),
@@ -58,5 +58,5 @@ it("no start, however wrong, makes a write fail or show another value than it ha
     }
     expect(meet(...all).value).toBeDefined();
   });
-  fc.assert(property, { numRuns: count(300, 30_000) });
+  await fc.assert(property, { numRuns: count(300, 30_000) });
 });

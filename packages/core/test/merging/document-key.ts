@@ -1,5 +1,5 @@
 /** A key that is written as a document, by the function that its owners run. */
-import type { DocumentAction, OlderRelease } from "../../src/base/document-action.js";
+import type { DocumentAction } from "../../src/base/document-action.js";
 import { copiesOf } from "../../src/merging/copies/copies.js";
 import { historiesOf } from "../../src/merging/copies/history.js";
 import { EDIT_DOCUMENT } from "../../src/merging/write/document-edits.js";
@@ -21,10 +21,11 @@ export interface Editing {
   readonly writer?: string;
   /** Equal for the attempts of one write. */
   readonly receipt?: Uint8Array;
-  readonly olderRelease?: OlderRelease;
   /** The stored value and the shown one. */
   readonly start?: unknown;
-  readonly attempt?: "first" | "done";
+  readonly attempt?: "first" | "retry" | "done";
+  /** The document from which a creation has started. */
+  readonly initial?: unknown;
 }
 
 export class DocumentKey extends Key {
@@ -54,8 +55,8 @@ export class DocumentKey extends Key {
         ifAbsent: false,
         operation: undefined,
         writer,
-        olderRelease: how.olderRelease,
         start: how.start === undefined ? undefined : bytesOf(JSON.stringify(how.start)),
+        initial: how.initial === undefined ? undefined : bytesOf(JSON.stringify(how.initial)),
       },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions, sent: how.sent },
       versions: held.versions,

@@ -1,5 +1,5 @@
 /** A save whose read is forgotten, beside other writes of a list without ids (I1474). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { count } from "../counts.js";
 import { meet, sites, type Site } from "./sites.js";
@@ -35,7 +35,7 @@ it.each([
   ["an edit", ["abcx", "yabcx"], "aBc", ["yaBcx", undefined]],
   ["an element that another has edited", ["aBc", "aBcx"], "ab", ["abx", ["aBx", "abx"]]],
   ["an element that another has removed", ["ac", "acx"], "Abc", ["Abcx", ["cx", "Abcx"]]],
-  ["a move of another writer", ["cab", "cabx"], "abcz", ["abcz", ["cabx", "abcz"]]],
+  ["a move of another writer", ["cab", "cabx"], "abcz", ["cabx", ["abcz", "cabx"]]],
 ])("%s", (_, writes, saved, result) => {
   const [site] = sites(listOf("abc"));
   const read = site.read();
@@ -43,10 +43,10 @@ it.each([
   expect(shown(saveForgotten(site, read, saved))).toEqual(result);
 });
 
-it("every change is in the value or in a conflict", () => {
+it("every change is in the value or in a conflict", async () => {
   const edit = fc.record({ does: fc.constantFrom("add", "remove", "edit"), at: fc.nat(9) });
   const edits = (most: number) => fc.array(edit, { minLength: 1, maxLength: most });
-  fc.assert(
+  await fc.assert(
     fc.property(edits(3), edits(4), edits(3), edits(2), (before, later, apart, own) => {
       const fresh = Array.from("ghijklmnopqrstuvwxyz");
       const edited = (letters: string, { does, at }: (typeof own)[number]): string => {

@@ -22,8 +22,10 @@ const fields = (length: number, value: (n: number) => unknown) =>
   Object.fromEntries(times(length, (n) => [`f${1000 + n}`, value(n)]));
 
 function expectFitting(versions: readonly Sibling[], format?: number): void {
-  for (const { changes, value } of versions) expect(changes?.length).toBeLessThanOrEqual(value.length + 512);
-  if (format !== undefined) expect(Math.max(...versions.map(({ changes }) => changes![0]!))).toBe(format);
+  for (const { changes, value } of versions) expect(changes?.length).toBeLessThanOrEqual(value.length + 520);
+  const formatOf = ({ changes }: Sibling): number =>
+    changes![changes![0] === 2 ? 5 + Buffer.from(changes!).readUInt32BE(1) : 0]!;
+  if (format !== undefined) expect(Math.max(...versions.map(formatOf))).toBe(format);
 }
 
 describe("one write", () => {
@@ -60,12 +62,9 @@ describe("one write", () => {
     );
   });
 
-  it.each([
-    [200, true],
-    [3_000, false],
-  ])("carries %i questions; with all ancestors: %s", (length, hasAncestors) => {
+  it.each([200, 3_000])("carries %i questions with their ancestors", (length) => {
     const key = forked(
-      fields(length, (n) => `${n}`.repeat(12)),
+      fields(length, (n) => `${n}`.repeat(20)),
       [1, 2].map((side) => ({ ...fields(length, () => side), pad: "x".repeat(length * 100) })),
     );
     const { siblings, vector } = key.state;
@@ -80,7 +79,7 @@ describe("one write", () => {
     expect(questions.map(({ candidates }) => candidates.map((each) => each.value))).toEqual(
       times(length, () => [1, 2]),
     );
-    expect(questions.every(({ ancestor }) => ancestor !== undefined)).toBe(hasAncestors);
+    expect(questions.every(({ ancestor }) => ancestor !== undefined)).toBe(true);
     const entries = [...decodeRecord(after[1]!, text)!.children!.values()].filter(({ entry }) => !entry?.isAbsent);
     expect(entries.filter(({ entry }) => entry?.earlier.length === 2)).toHaveLength(length);
   });

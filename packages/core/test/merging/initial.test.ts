@@ -1,11 +1,16 @@
 /** An initial value is the common ancestor of concurrent creations (I904). */
 import { expect, it } from "vitest";
 import { recordChanges, type Json, type MergeRules } from "../../src/checks.js";
+import { changesOfWrite } from "../../src/merging/record/earlier-values.js";
 import { bytesOf, hashing, Key, type Read } from "./support.js";
 
 function create(key: Key, read: Read, initial: Json, value: Json): Read {
   const written = { value: bytesOf(JSON.stringify(value)), contentType: "application/json" };
-  const changes = recordChanges(read.versions, written, key.rules, { ...hashing, initial });
+  const changes = recordChanges(read.versions, written, key.rules, {
+    ...hashing,
+    initial,
+    changes: changesOfWrite(undefined, key.state.siblings.length > read.versions.length),
+  });
   return key.store({ ...written, changes }, read.context, 1);
 }
 

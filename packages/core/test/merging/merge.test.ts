@@ -68,7 +68,7 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
 
 describe.each([
   ["all writers have records", false],
-  ["only the first writer has a record", true],
+  ["only the first writer has a record, which keeps its earlier values", true],
 ])("%s", (_, plain) => {
   it.each(cases)("%s", (_name, base, sides, result, rules) => {
     const key = forked(base, sides, { plain, ...(rules && { rules }) });
@@ -116,8 +116,8 @@ describe("long histories", () => {
     expect(key.result()).toBe("A\nBB\nC");
   });
 
-  it("merges a text that was edited twice with an edit that has no record", () => {
-    const key = new Key();
+  it("merges a text that was edited twice with an edit that has no record, if the bucket keeps values", () => {
+    const key = new Key({}, "values");
     const start = key.put(plainText("a\nb\nc"));
     key.put(plainText("A\nB\nc"), key.put(plainText("A\nb\nc"), start));
     key.put(plainText("a\nb\nC"), start, { plain: true });

@@ -1,10 +1,7 @@
 /** Three sites edit at random, from current values and from stale forms, and never look at conflicts (I905, I906). */
 import { describe, expect, it } from "vitest";
-import { showDocument } from "../../src/merging/read/document.js";
-import { asReadBy } from "../../src/merging/write/older-clients.js";
 import { count } from "../counts.js";
-import { MODELS, play, type Playing } from "./random-edits.js";
-import { hashing } from "./support.js";
+import { MODELS, play } from "./random-edits.js";
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
@@ -18,15 +15,6 @@ describe.each(Object.entries(MODELS))("%s", (_, model) => {
 });
 
 const CONTESTED = ["two lines that everybody types in", "two to-dos that everybody changes"];
-
-it.each(CONTESTED)("writers of release 0.4 double nothing in %s", (name) => {
-  const older: Playing["older"] = ({ rules }, { versions }, rng) =>
-    rng.chance(0.3)
-      ? { value: showDocument(asReadBy("0.4", versions, hashing), rules, hashing)?.value, olderRelease: "0.4" }
-      : undefined;
-  const played = upTo(count(4, 200)).map((seed) => play(MODELS[name]!, 2_000 + seed, { steps: upTo(40), older }));
-  expect(played.flatMap(({ faults }) => faults.slice(0, 1))).toEqual([]);
-});
 
 it.each(CONTESTED)("the conflicting values of %s stay few and small", (name) => {
   // 1,550 steps have more than 1,000 edits.

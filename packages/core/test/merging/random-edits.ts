@@ -63,7 +63,12 @@ const TEXT = { "/v": "text" } as const;
 const FIRST = ["e9001", "e9002", "e9003", "e9004"];
 
 export const MODELS: Record<string, Model> = {
-  "a ranked list": { first: FIRST, edit: listEdit(["insert", "remove", "move"], (trace) => trace("e")), isClean: true },
+  "a list that is never reordered": {
+    first: FIRST,
+    edit: listEdit(["insert", "remove"], (trace) => trace("e")),
+    isClean: true,
+  },
+  "a ranked list": { first: FIRST, edit: listEdit(["insert", "remove", "move"], (trace) => trace("e")) },
   "to-dos without ids": { first: FIRST.map((text) => ({ text })), edit: listEdit(ALL, todo, noted) },
   "a ranking that is sorted after each change": {
     first: FIRST.map((text) => ({ text })),
@@ -97,11 +102,9 @@ const tracesIn = (value: unknown): string[] =>
 export interface Playing {
   /** The numbers of the steps to take. Each draws its own dice, so that a failure can be shrunk by leaving some out. */
   readonly steps: readonly number[];
-  /** Shows a read to a writer of an earlier release. Undefined: this writer has today's. */
-  readonly older?: (site: Site, read: Read, rng: Rng) => { value: Value; olderRelease: "0.4" } | undefined;
 }
 
-export function play({ first, rules = {}, edit, isClean }: Model, seed: number, { steps, older }: Playing) {
+export function play({ first, rules = {}, edit, isClean }: Model, seed: number, { steps }: Playing) {
   const all = sites(first === undefined && seed % 2 === 0 ? undefined : { v: first, n: 0 }, { ...rules, "/n": "sum" });
   const written = new Set(tracesIn(first));
   const removed = new Set<string>();
@@ -140,10 +143,10 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
     }
     const read = (rng.chance(0.3) && forms.get(site)) || site.read();
     if (rng.chance(0.5)) forms.set(site, site.read());
-    const { value: shown = site.show(read)?.value as Value, olderRelease } = older?.(site, read, rng) ?? {};
+    const shown = site.show(read)?.value as Value;
     const v = edit(structuredClone(shown?.v), (kind) => `${kind}${step}`, rng, site.name);
     const receipt = seed % 5 === 0 ? undefined : Uint8Array.from({ length: 8 }, () => rng.below(256));
-    const done = site.edit("put", { v, n: (shown?.n ?? 0) + 1 }, { read, node: site.node, receipt, olderRelease });
+    const done = site.edit("put", { v, n: (shown?.n ?? 0) + 1 }, { read, node: site.node, receipt });
     if (typeof done === "string") report(done);
     edits++;
     const left = new Set(tracesIn(v));
@@ -160,7 +163,7 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
         valueAt(shown, steps.slice(0, 2)) !== undefined && valueAt({ v }, steps.slice(0, 2)) === undefined;
       if (isRemoved) for (const trace of tracesIn(candidates.map(({ value }) => value))) removed.add(trace);
     }
-    look(site, `${olderRelease ?? ""} saves ${JSON.stringify(shown?.v)} as ${JSON.stringify(v)}\n `);
+    look(site, `saves ${JSON.stringify(shown?.v)} as ${JSON.stringify(v)}\n `);
   }
 
   const site = meet(...all);

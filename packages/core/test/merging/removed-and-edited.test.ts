@@ -19,8 +19,8 @@ describe.each<[name: string, start: object, path: string, cardOf: (value: Value)
   const voting = (value: Value): unknown => cardOf(value).votes++;
   const BOTH = card({ title: "new", note: "new" });
 
-  function raced(): [Site, Site, Site] {
-    const [a, b, c] = sites(start, { "/card/votes": "sum", "/cards/*/votes": "sum" });
+  function raced(changes?: "values"): [Site, Site, Site] {
+    const [a, b, c] = sites(start, { "/card/votes": "sum", "/cards/*/votes": "sum" }, changes);
     return [a.update(remove), b.update(setting({ title: "new" })), c.update(setting({ note: "new" }))];
   }
 
@@ -38,8 +38,14 @@ describe.each<[name: string, start: object, path: string, cardOf: (value: Value)
     expect([site.questions, JSON.stringify(site.value).includes("new")]).toEqual([{}, choice === BOTH]);
   });
 
-  it("gets an edit that arrives after a write beside the conflict", () => {
+  it("keeps an edit that arrives after a write beside the conflict as a further value", () => {
     const [a, b, c] = raced();
+    a.learn(b).save({ other: 1 }).learn(c);
+    expect(a.questions).toEqual({ [path]: [rival, card({ title: "new" }), card({ note: "new" })] });
+  });
+
+  it("gets such an edit if the bucket keeps values", () => {
+    const [a, b, c] = raced("values");
     a.learn(b).save({ other: 1 }).learn(c);
     expect(a.questions).toEqual({ [path]: [rival, BOTH] });
     a.save({ other: 2 }).learn(b.update(voting), c.update(voting));
@@ -48,7 +54,7 @@ describe.each<[name: string, start: object, path: string, cardOf: (value: Value)
   });
 
   it("gets late edits while its value is edited beside the conflict", () => {
-    const [a, b, c] = raced();
+    const [a, b, c] = raced("values");
     a.learn(b).update(voting).learn(c.update(voting));
     expect(a.questions).toEqual({ [path]: [rival, { ...BOTH, votes: 2 }] });
   });

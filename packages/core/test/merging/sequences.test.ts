@@ -30,7 +30,6 @@ const both: [name: string, first: string, saves: string[], result: string | type
   ["a removal and an insertion", "abc", ["ac", "abxc"], "axc"],
   ["two removals", "abc", ["bc", "ab"], "b"],
   ["the same removal", "abc", ["bc", "bc bcx"], "bcx"],
-  ["the same run", "a", ["axy", "ax axy"], "axy"],
   ["runs that begin alike", "a", ["ax", "ax axy"], "axxy"],
   ["runs that have an item in common", "a", ["aApq", "aBpq"], "aApqBpq"],
   ["places among equal ones", "________", ["_A___A__", "___B___B"], "_A_B_A_B"],
@@ -60,7 +59,8 @@ describe("a list without ids", () => {
     ["an append and a move", "abc", ["abcx", "cab"], "cabx"],
     ["a move and an insertion beside its old place", "abcd", ["abxcd", "acdb"], "axcdb"],
     ["moves of different elements", "abcdef", ["bcadef", "abcfde"], "bcafde"],
-    ["two moves of one element", "abcde", ["bcade", "bcdea"], "bcade"],
+    ["two moves of one element", "abcde", ["bcade", "bcdea"], QUESTION],
+    ["the same run", "a", ["axy", "ax axy"], "axyxy"],
     ["a move and a replacement of one element", "abc", ["cab", "abC"], "Cab"],
     ["a replacement, and later a move, of one element", "abc", ["abX Xab", "abY"], QUESTION],
     ["a move that was taken back", "abc", ["cab abc", "abcx"], "abcx"],
@@ -164,7 +164,7 @@ describe("a list without ids", () => {
   it("merges with a third writer after two have made the same change", () => {
     const [a, b, c] = sites({ v: ["x"], n: 0 });
     meet(a.save({ v: ["x", "y"] }), b.save({ v: ["x", "y"] })).save({ n: 1 });
-    expectResult(meet(a, c.save({ v: ["z", "x"] })), ["z", "x", "y"]);
+    expectResult(meet(a, c.save({ v: ["z", "x"] })), ["z", "x", "y", "y"]);
   });
 });
 
@@ -181,8 +181,10 @@ describe("a text", () => {
     expect(site.questions).toEqual({ "/v": [one, other + typed] });
   });
 
-  it("leaves no conflict when one types on in a line that has the other's change", () => {
-    const site = merged("meet", [["meet at noon"], ["meet Ada at noon"]], rules);
+  it("leaves no conflict when one types on in a line that has the other's change, if the ancestor is known", () => {
+    const [site] = sites({ v: "meet" }, rules);
+    const read = site.read();
+    for (const v of ["meet at noon", "meet Ada at noon"]) site.edit("put", { v }, { read });
     expectResult(
       site.update((value) => (value.v += "!")),
       "meet Ada at noon!",

@@ -2,6 +2,7 @@
 import type { Stamp } from "../../src/base/hlc.js";
 import { mergeVersions, recordChanges } from "../../src/checks.js";
 import type { ChangesSetting, Merge, MergeOptions, MergeRules } from "../../src/checks.js";
+import { changesOfWrite } from "../../src/merging/record/earlier-values.js";
 import type { NewVersion } from "../../src/merging/write/versions-function.js";
 import { EMPTY_CONTEXT, contextOf, type CausalContext } from "../../src/versions/context.js";
 import { EMPTY_STATE, type KeyState } from "../../src/versions/key-state.js";
@@ -69,7 +70,8 @@ export class Key {
     const { source, contentType } = value instanceof Raw ? value : new Raw(JSON.stringify(value) ?? "");
     const written = { value: bytesOf(source), contentType };
     const hasRead = !read.context.vector.isEmpty;
-    const options = { ...hashing, mergeText, changes: this.changes, isBlind };
+    const isConcurrent = this.state.siblings.some(({ dot }) => !read.context.vector.covers(dot));
+    const options = { ...hashing, mergeText, changes: changesOfWrite(this.changes, isConcurrent), isBlind };
     const changes =
       plain || (!hasRead && isBlind === undefined) || value === undefined
         ? undefined
@@ -124,7 +126,8 @@ export class Key {
 }
 
 export function forked(base: unknown, sides: readonly unknown[], how: How & { rules?: MergeRules } = {}): Key {
-  const key = new Key(how.rules);
+  // Only the first side's earlier values can tell what a side without a record has changed.
+  const key = new Key(how.rules, how.plain === true ? "values" : undefined);
   key.put(base);
   key.race(sides, how);
   return key;

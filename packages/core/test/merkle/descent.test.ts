@@ -101,9 +101,9 @@ function differing(rng: Rng, keys: ReadonlyMap<bigint, bigint>, count: number): 
 }
 
 describe("a descent", () => {
-  it("finds exactly the keys that differ, between trees of any depth", () => {
+  it("finds exactly the keys that differ, between trees of any depth", async () => {
     const cases = fc.record({ seed: fc.nat(), keys: fc.integer({ min: 0, max: 400 }), differing: fc.nat(60) });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, fc.boolean(), ({ seed, keys, differing: count }, isFar) => {
         const rng = new Rng(seed);
         const here = randomKeys(rng, keys);

@@ -43,8 +43,8 @@ function* pathTo(hash: bigint, levels: number): Iterable<Prefix> {
 }
 
 describe("a forest", () => {
-  it("equals a recomputation from the keys after any history, at every node", () => {
-    fc.assert(
+  it("equals a recomputation from the keys after any history, at every node", async () => {
+    await fc.assert(
       fc.property(partitionBits, hashes, (bits, history) => {
         const forest = new Forest(bits);
         for (let partition = 0; partition < 2 ** bits; partition++) {
@@ -67,10 +67,10 @@ describe("a forest", () => {
     );
   });
 
-  it("that is built while keys are written is complete, whether the index scan shows these writes or not", () => {
+  it("that is built while keys are written is complete, whether the index scan shows these writes or not", async () => {
     const steps = fc.array(fc.tuple(fc.bigInt(0n, 30n), fc.bigInt(0n, 5n)), { maxLength: 40 });
-    fc.assert(
-      fc.property(steps, steps, fc.infiniteStream(fc.boolean()), (earlier, meanwhile, coins) => {
+    await fc.assert(
+      fc.property(steps, steps, fc.iterator(fc.boolean()), (earlier, meanwhile, coins) => {
         const before = new Map(earlier);
         const after = new Map(before);
         const forest = new Forest(8);
@@ -127,8 +127,8 @@ describe("a forest", () => {
 });
 
 describe("a hash tree", () => {
-  it("has the same sums at every depth", () => {
-    fc.assert(
+  it("has the same sums at every depth", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(6, 8, 9), hashes, (bits, history) => {
         const within = history.map(([hash, digest]) => [hash % (1n << BigInt(64 - bits)), digest] as const);
         const levels = [topLevel(bits), topLevel(bits) + 1, topLevel(bits) + 2];
@@ -193,9 +193,9 @@ describe("a hash tree", () => {
 });
 
 describe("a set of partitions", () => {
-  it("is decoded as it was encoded, and can be intersected with another", () => {
+  it("is decoded as it was encoded, and can be intersected with another", async () => {
     const members = fc.uniqueArray(fc.nat(255));
-    fc.assert(
+    await fc.assert(
       fc.property(members, members, (a, b) => {
         const left = PartitionSet.of(256, a);
         const right = PartitionSet.from(256, PartitionSet.of(256, b).bytes) as PartitionSet;

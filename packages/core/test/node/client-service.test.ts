@@ -38,9 +38,8 @@ function fakeNode(): { readonly api: NodeApi; readonly asked: unknown[] } {
 function ask(api: NodeApi, request: ClientRequest): Outcome<Message> {
   const outcomes: Outcome<Message>[] = [];
   const reply = (outcome: Outcome<Message>) => void outcomes.push(outcome);
-  const hello = { kind: "hello", role: "client", name: "", instance: 0, process: 0 } as const;
   if (request.kind === "client-set-bucket" || request.kind === "client-delete-bucket")
-    serveBucketChange(api, request, {}, { hello }, reply);
+    serveBucketChange(api, request, {}, reply);
   else serveClient(api, request, 700, reply);
   expect(outcomes).toHaveLength(1);
   return outcomes[0] as Outcome<Message>;
@@ -74,7 +73,7 @@ test("a client's request for a bucket's configuration goes to readBucketConfig, 
 test("a client reads and changes a bucket's configuration, and fields that it leaves out stay as they are", () => {
   const { api, asked } = fakeNode();
   expect(ask(api, { kind: "client-bucket", bucket: "b" })).toEqual(
-    ok({ kind: "client-bucket-said", ...config, ttl: undefined, more: "{}" }),
+    ok({ kind: "client-bucket-said", ...config, ttl: undefined, more: '{"indexes":null}' }),
   );
   const keep = { kind: "client-set-bucket", bucket: "b", r: undefined, w: undefined, conflicts: undefined } as const;
   expect(ask(api, { ...keep, ttl: 60 })).toMatchObject({ value: { ttl: 60 } });

@@ -2,6 +2,7 @@
  * A whole cluster in one process: real nodes with memory networks and stores. Virtual time passes only while a test
  * calls `run`, `until` or `wait`.
  */
+import { onTestFinished, vi } from "vitest";
 import { createHmac } from "node:crypto";
 import { HybridClock, stampAt, type Stamp } from "../../src/base/hlc.js";
 import type { Outcome } from "../../src/base/failure.js";
@@ -15,6 +16,7 @@ import type { AccessOptions, StartOptions } from "../../src/node/start/start-opt
 import { Starter } from "../../src/node/start/starter.js";
 import { MemoryNetwork, type MemoryEndpoint } from "../../src/ports/memory-network.js";
 import type { Clock } from "../../src/ports/clock.js";
+import { ReadersStates } from "../../src/node/requests/readers-states.js";
 import type { RecordKey } from "../../src/ports/storage.js";
 import { valued, type KeyState } from "../../src/versions/key-state.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../src/wire/messages.js";
@@ -433,4 +435,10 @@ export class TestCluster {
     this.timeline.until(() => outcome !== undefined, 10_000, "an answer");
     return (outcome as { readonly value: T }).value;
   }
+}
+
+/** Until the test ends, reads return states as they are stored, with the receipts that readers do not get. */
+export function showStoredStates(): void {
+  const spy = vi.spyOn(ReadersStates.prototype, "of").mockImplementation((body) => body);
+  onTestFinished(() => spy.mockRestore());
 }

@@ -38,15 +38,15 @@ it("patches that wait share their steps, leave one version, and each has its own
 it("in one round, a refused patch and a retry change nothing, and the others take effect", () => {
   const cluster = clusterWithRules(3);
   const outcomes = together(cluster, [
-    ['{"tags":7}'],
+    ['{"box":7}'],
     [ONE_MORE, { name: "a" }],
-    ['{"increment":{"/n":10},"add":{"/tags":["x"]}}'],
+    ['{"increment":{"/n":10},"set":{"/box/x":1}}'],
     [ONE_MORE, { name: "a" }],
     [ONE_MORE],
   ]);
-  const one = '{"tags":7,"n":1}';
-  const two = '{"tags":7,"n":2}';
-  expect(outcomes.map((each) => shown(cluster, each))).toEqual(['{"tags":7}', one, "unpatchable", one, two]);
+  const one = '{"box":7,"n":1}';
+  const two = '{"box":7,"n":2}';
+  expect(outcomes.map((each) => shown(cluster, each))).toEqual(['{"box":7}', one, "unpatchable", one, two]);
 });
 
 it("large values fill a round, and the patches that are left out follow", () => {

@@ -24,7 +24,7 @@ export function send(cluster: TestCluster, to: string, message: Message, from = 
   const node = cluster.node(to);
   const hello = { role: "member", name: from, instance: node.membership.memberTable.instanceOf(from) };
   return begun<Message>(cluster, (done) => {
-    const link = { hello, protocol: 5, hangup: new Hangup(), reply: (_: number, reply: Message) => done(reply) };
+    const link = { hello, hangup: new Hangup(), reply: (_: number, reply: Message) => done(reply) };
     node.dispatcher.receive({ requestId: 1, deadlineMs: 1_000, message }, link as unknown as Link);
   });
 }

@@ -1,5 +1,5 @@
 /** The bytes of an index key against a plain comparison of its values (I1002). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compareBytes } from "../../src/base/bytes.js";
 import { indexPosition, partBytes } from "../../src/ordering/index-positions.js";
@@ -23,9 +23,9 @@ function matches(filter: Parameters<typeof boundsOfFilter>[0], stored: IndexValu
   return contains(spanOf(new Uint8Array(), bounds, false), positionOf(stored, "next"));
 }
 
-test("index keys are in the order of their first value, and then of their second", () => {
+test("index keys are in the order of their first value, and then of their second", async () => {
   const pair = fc.tuple(value, value);
-  fc.assert(
+  await fc.assert(
     fc.property(pair, pair, (a, b) => {
       const expected = compareValues(a[0], b[0]) || compareValues(a[1], b[1]);
       expect(Math.sign(compareBytes(positionOf(...a), positionOf(...b)))).toBe(Math.sign(expected));
@@ -34,11 +34,11 @@ test("index keys are in the order of their first value, and then of their second
   );
 });
 
-test("bounds select what a plain comparison does, and only their own type", () => {
+test("bounds select what a plain comparison does, and only their own type", async () => {
   const bounded = (each: fc.Arbitrary<IndexValue>) => fc.record({ start: each, end: each }, { requiredKeys: [] });
   const ofText = fc.record({ prefix: letters, start: letters, end: letters }, { requiredKeys: [] });
   const filters = fc.oneof(bounded(fc.constant(null)), bounded(fc.boolean()), bounded(numbers), ofText);
-  fc.assert(
+  await fc.assert(
     fc.property(filters, value, (filter, stored) => {
       expect(indexFilterProblem(filter)).toBeUndefined();
       expect(matches(filter, stored)).toBe(isWithin(filter, stored));
@@ -47,9 +47,9 @@ test("bounds select what a plain comparison does, and only their own type", () =
   );
 });
 
-test("a string that is cut compares with each string of a query as the whole one does", () => {
+test("a string that is cut compares with each string of a query as the whole one does", async () => {
   const long = fc.tuple(fc.integer({ min: 504, max: 513 }), letters).map(([length, end]) => "a".repeat(length) + end);
-  fc.assert(
+  await fc.assert(
     fc.property(long, long, (stored, asked) => {
       const isTaken = Buffer.byteLength(asked) <= 512;
       expect(indexFilterProblem({ equal: [asked] }) === undefined).toBe(isTaken);
@@ -85,9 +85,9 @@ test.each([
   expect(indexFilterProblem(filter as never)).toMatch(detail);
 });
 
-test("the difference of a record's entries is the same for few and for many", () => {
+test("the difference of a record's entries is the same for few and for many", async () => {
   const entries = fc.array(fc.uint8Array({ max: 12, maxLength: 2 }), { maxLength: 90, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(entries, entries, (some, others) => {
       expect(without(some, others)).toEqual(some.filter((a) => others.every((b) => compareBytes(a, b) !== 0)));
     }),

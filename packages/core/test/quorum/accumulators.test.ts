@@ -1,5 +1,5 @@
 /** How GET and PUT count the replies of members (I15, I17; Dynamo §4.5, "Execution of get() and put() operations"). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { GetAccumulator, type StateOps } from "../../src/quorum/get-accumulator.js";
 import { majority, neededReplies } from "../../src/quorum/needed.js";
@@ -86,12 +86,12 @@ const scene = fc.record({
   size: fc.integer({ min: 1, max: 5 }),
   needed: fc.integer({ min: 1, max: 5 }),
   replies: fc.array(fc.tuple(fc.constantFrom(...members, "stranger"), anyReply), { maxLength: 12 }),
-  turn: fc.infiniteStream(fc.nat()),
+  turn: fc.iterator(fc.nat()),
 });
 
 describe("a GET's accumulator", () => {
-  it("equals a plain count of the replies, in any order", () => {
-    fc.assert(
+  it("equals a plain count of the replies, in any order", async () => {
+    await fc.assert(
       fc.property(scene, ({ size, needed, replies, turn }) => {
         const asked = members.slice(0, size);
         const one = new Map(replies.filter(([from]) => asked.includes(from)));
@@ -106,8 +106,8 @@ describe("a GET's accumulator", () => {
     );
   });
 
-  it("counts each member once, and only members that were asked", () => {
-    fc.assert(
+  it("counts each member once, and only members that were asked", async () => {
+    await fc.assert(
       fc.property(scene, ({ size, needed, replies }) => {
         const asked = members.slice(0, size);
         const accumulator = new GetAccumulator(needed, asked, ops);
@@ -166,9 +166,9 @@ describe("a GET's accumulator", () => {
 const putReply = fc.constantFrom<PutReply>("durable", "full", "failed", "refused", "unreachable");
 
 describe("a PUT's accumulator", () => {
-  it("equals a plain count of first replies, with replies in any order and repeated", () => {
+  it("equals a plain count of first replies, with replies in any order and repeated", async () => {
     const replies = fc.array(fc.tuple(fc.constantFrom(...members, "stranger"), putReply), { maxLength: 15 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 5 }), replies, (size, needed, received) => {
         const asked = members.slice(0, size);
         const accumulator = new PutAccumulator([{ needed, members: asked }]);
@@ -229,8 +229,8 @@ describe("a sloppy PUT (Dynamo §4.6)", () => {
     expect(accumulator.reply("c", "durable")).toBe("done");
   });
 
-  it("equals a plain count, in which a fallback counts in its owner's place and presumed silence changes nothing", () => {
-    fc.assert(
+  it("equals a plain count, in which a fallback counts in its owner's place and presumed silence changes nothing", async () => {
+    await fc.assert(
       fc.property(needs, steps, ({ one, other }, plan) => {
         // Two overlapping sets of owners, as during a change of owners.
         const sets = [

@@ -1,5 +1,5 @@
 /** The journal on a disk that fills up, loses its power and rots. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { limits } from "../../src/base/limits.js";
 import { HASH_MAX, type StoredRecord } from "../../src/ports/storage.js";
@@ -109,12 +109,12 @@ class Member {
   }
 }
 
-test("I591: a receipt that was durable is found, or lies behind the horizon", () => {
+test("I591: a receipt that was durable is found, or lies behind the horizon", async () => {
   const step = fc.tuple(
     fc.constantFrom("add", "add", "add", "wait", "wait", "long", "full", "power", "rot"),
     fc.nat(20),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 40, maxLength: 80 }),
       fc.boolean(),

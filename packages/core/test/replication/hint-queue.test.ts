@@ -1,5 +1,5 @@
 /** Hints leave the queue only when their state was handed over (I34; known disasters 18, 19). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeHint, encodeHint, hintName, parseHintName, type Hint } from "../../src/replication/hint.js";
 import { HintQueue, type QueuedHint } from "../../src/replication/hint-queue.js";
@@ -61,8 +61,8 @@ describe("the queue of hints", () => {
     expect(queue.hasHintUpTo(1, 5)).toBe(false);
   });
 
-  it("never loses a hint that is on the disk, whichever batches fail", () => {
-    fc.assert(
+  it("never loses a hint that is on the disk, whichever batches fail", async () => {
+    await fc.assert(
       fc.property(batches, (plan) => {
         const queue = new HintQueue({ hintsMax: 100, bytesMax: 10_000 });
         const disk = new Set<string>();
@@ -102,8 +102,8 @@ describe("the queue of hints", () => {
     );
   });
 
-  it("equals a plain map within its limits, however hints are added, replaced, dropped and restored", () => {
-    fc.assert(
+  it("equals a plain map within its limits, however hints are added, replaced, dropped and restored", async () => {
+    await fc.assert(
       fc.property(steps, (plan) => {
         const limits = { hintsMax: 8, bytesMax: 200 };
         let queue = new HintQueue(limits);

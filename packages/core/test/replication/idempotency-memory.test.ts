@@ -1,5 +1,5 @@
 /** While it is remembered, an idempotency key belongs to one write (known disaster 6). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { IdempotencyMemory } from "../../src/replication/idempotency-memory.js";
 import { count } from "../counts.js";
@@ -35,9 +35,9 @@ describe("the memory of idempotency keys", () => {
     expect(memory.use("id", 2n, 4)).toBe(undefined);
   });
 
-  it("is bounded, and forgets the oldest keys first", () => {
+  it("is bounded, and forgets the oldest keys first", async () => {
     const ids = fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 100 });
-    fc.assert(
+    await fc.assert(
       fc.property(ids, fc.integer({ min: 1, max: 8 }), (uses, entriesMax) => {
         const memory = new IdempotencyMemory(1_000_000, entriesMax);
         uses.forEach((id, now) => {

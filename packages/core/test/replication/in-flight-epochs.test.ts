@@ -1,5 +1,5 @@
 /** Epochs of states in flight, by which a member tells whether older states may still arrive (I50). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { InFlightEpochs, type InFlightEpoch } from "../../src/replication/in-flight-epochs.js";
 import { count } from "../counts.js";
@@ -23,8 +23,8 @@ interface Work {
 }
 
 describe("epochs", () => {
-  it("have drained exactly when all work of theirs and of earlier ones has ended, and given-up messages can't arrive any more", () => {
-    fc.assert(
+  it("have drained exactly when all work of theirs and of earlier ones has ended, and given-up messages can't arrive any more", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         let nowMs = 100;
         const epochs = new InFlightEpochs(LIFE_MS, nowMs);

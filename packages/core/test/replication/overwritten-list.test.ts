@@ -1,5 +1,5 @@
 /** The list of overwritten values equals a plain one, and keeps to its limits (I175). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { OverwrittenList, type OverwrittenEntry } from "../../src/replication/overwritten-list.js";
 import { count } from "../counts.js";
@@ -43,8 +43,8 @@ const steps = fc.array(
   { maxLength: 200 },
 );
 
-it("keeps the newest values within the limits of each key and of the node, also over restarts", () => {
-  fc.assert(
+it("keeps the newest values within the limits of each key and of the node, also over restarts", async () => {
+  await fc.assert(
     fc.property(steps, (all) => {
       let list = new OverwrittenList(limits);
       const plain = new PlainList();

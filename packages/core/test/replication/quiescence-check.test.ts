@@ -1,5 +1,5 @@
 /** The quiescence check: members are asked in several rounds, until no older copy of a state can still be in flight (I50). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EVERYONE } from "../../src/replication/copy-notes.js";
 import { QuiescenceCheck, NEW_MARK, type PartitionReply } from "../../src/replication/quiescence-check.js";
@@ -92,7 +92,7 @@ describe("a quiescence check", () => {
    * A copy moves between members while they are asked one by one in any order. Each holder counts it as in flight until
    * the next one has it. After the longest possible way it ends.
    */
-  it("never passes while an older copy is in flight", () => {
+  it("never passes while an older copy is in flight", async () => {
     const HOLDERS_MAX = 5;
     const move = fc.record({ kind: fc.constant("pass" as const), to: fc.nat(2) });
     const ask = fc.record({ kind: fc.constant("ask" as const), whom: fc.nat(2) });
@@ -102,7 +102,7 @@ describe("a quiescence check", () => {
       size: "max" as const,
     });
     let passed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(2), (moves, first) => {
         const epochs = names.map(() => new InFlightEpochs(0, 0));
         let holder: { readonly at: number; readonly epoch: InFlightEpoch } | undefined = {

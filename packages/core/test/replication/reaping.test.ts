@@ -1,5 +1,5 @@
 /** The answers of all owners decide which records of a batch may be removed (I50). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { reapSteps, reapAnswers, type ReapAnswer } from "../../src/base/reap-answers.js";
 import { ReapBatch, type DeadRecord } from "../../src/replication/reaping.js";
@@ -14,9 +14,9 @@ const good: Readonly<Record<(typeof reapSteps)[number], readonly ReapAnswer[]>> 
 };
 
 describe("a batch of dead records", () => {
-  it("keeps the records that all owners agree to remove", () => {
+  it("keeps the records that all owners agree to remove", async () => {
     const reapAnswer = fc.option(fc.constantFrom(...reapAnswers), { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...reapSteps),
         fc.array(fc.tuple(reapAnswer, reapAnswer, reapAnswer), { maxLength: 6 }),

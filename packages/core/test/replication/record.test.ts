@@ -1,5 +1,5 @@
 /** A damaged record, or one stored under another key, is never read as valid (I29; known disaster 28). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeRecord, digestOf, RecordEncoder, RECORD_HEADER_BYTES } from "../../src/replication/record.js";
 import { count } from "../counts.js";
@@ -22,8 +22,8 @@ const encode = (keyHash: bigint, parts: typeof record extends fc.Arbitrary<infer
   });
 
 describe("a replica's record", () => {
-  it("is decoded as it was encoded", () => {
-    fc.assert(
+  it("is decoded as it was encoded", async () => {
+    await fc.assert(
       fc.property(hash, record, (keyHash, parts) => {
         const decoded = decodeRecord(testPrimitives, keyHash, encode(keyHash, parts));
         expect(decoded).toEqual({ ...parts, digest: digestOf(testPrimitives, keyHash, parts.body) });
@@ -32,8 +32,8 @@ describe("a replica's record", () => {
     );
   });
 
-  it("is refused with any bit flipped", () => {
-    fc.assert(
+  it("is refused with any bit flipped", async () => {
+    await fc.assert(
       fc.property(hash, record, (keyHash, parts) => {
         const bytes = encode(keyHash, parts);
         for (let bit = 0; bit < bytes.length * 8; bit++) {
@@ -54,8 +54,8 @@ describe("a replica's record", () => {
     expect(decodeRecord(testPrimitives, 7n, Uint8Array.of(...bytes, 0))).toBe(undefined);
   });
 
-  it("is refused under any other key", () => {
-    fc.assert(
+  it("is refused under any other key", async () => {
+    await fc.assert(
       fc.property(hash, hash, record, (keyHash, otherHash, parts) => {
         fc.pre(keyHash !== otherHash);
         expect(decodeRecord(testPrimitives, otherHash, encode(keyHash, parts))).toBe(undefined);

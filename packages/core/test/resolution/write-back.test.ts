@@ -1,5 +1,5 @@
 /** What a decision writes: which type and expiry it has, and that an edited text keeps its line ends. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { withLineEndsOf, withPlainLineEnds } from "../../src/resolution/line-ends.js";
 import { writeBack, type ShownVersion } from "../../src/resolution/write-back.js";
@@ -43,9 +43,9 @@ test.each([
   expect(withLineEndsOf(original, changed)).toBe(written);
 });
 
-test("line ends never change what the editor showed, and an unchanged text keeps its bytes", () => {
+test("line ends never change what the editor showed, and an unchanged text keeps its bytes", async () => {
   const text = fc.array(fc.constantFrom("a", "b", "\r", "\n", "\r\n")).map((parts) => parts.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (original, changed) => {
       expect(withLineEndsOf(original, withPlainLineEnds(original))).toBe(original);
       expect(withPlainLineEnds(withLineEndsOf(original, changed))).toBe(withPlainLineEnds(changed));

@@ -2,7 +2,7 @@
  * How a partition changes owners in three phases: which step follows which, and that quorums of adjacent phases overlap
  * (I57).
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Reader, Writer } from "../../src/base/bytes.js";
 import { majority } from "../../src/quorum/needed.js";
@@ -179,8 +179,8 @@ const subset = fc
   .chain((set) => fc.shuffledSubarray(set, { minLength: set.length }));
 
 describe("adjacent assignments", () => {
-  it("have overlapping quorums: every write quorum of one meets every read quorum of the other, for any two sets of owners", () => {
-    fc.assert(
+  it("have overlapping quorums: every write quorum of one meets every read quorum of the other, for any two sets of owners", async () => {
+    await fc.assert(
       fc.property(subset, subset, (from, target) => {
         const members = view(names.join(""), "", { target });
         let assignment: Assignment = { epoch: 1, from: [], to: from, phase: 3 };
@@ -227,8 +227,8 @@ const assignment: fc.Arbitrary<Assignment> = fc.record({
 });
 
 describe("assignments", () => {
-  it("have a total order: equal ones compare as equal, and of two different ones exactly one is newer", () => {
-    fc.assert(
+  it("have a total order: equal ones compare as equal, and of two different ones exactly one is newer", async () => {
+    await fc.assert(
       fc.property(assignment, assignment, (a, b) => {
         const isSame =
           JSON.stringify([a.epoch, a.phase, a.from, a.to]) === JSON.stringify([b.epoch, b.phase, b.from, b.to]);
@@ -238,8 +238,8 @@ describe("assignments", () => {
     );
   });
 
-  it("are decoded as they were encoded", () => {
-    fc.assert(
+  it("are decoded as they were encoded", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ partition: fc.nat(65_535), assignment }), { maxLength: 70 }), (assignments) => {
         const writer = new Writer(testPrimitives.text);
         writeAssignments(writer, assignments);

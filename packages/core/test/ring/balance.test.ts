@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { fairLeast, fairMost, targetsOf, zoneBounds } from "../../src/ring/targets.js";
 import type { RingConfig } from "../../src/ring/ring.js";
@@ -10,8 +10,13 @@ import { acts, eachStep, logOf } from "./world.js";
 const small: WorldOptions = { zones: 5, weightMax: 4, start: 3, stepsMax: 20 };
 
 /** Checks every step of `runs` random histories. */
-function everyStep(options: WorldOptions, config: RingConfig, runs: number, check: (step: Step) => void): void {
-  fc.assert(
+function everyStep(
+  options: WorldOptions,
+  config: RingConfig,
+  runs: number,
+  check: (step: Step) => void,
+): Promise<void> {
+  return fc.assert(
     fc.property(acts(options), (history) => eachStep(logOf(history), config, check)),
     { numRuns: runs },
   );
@@ -63,17 +68,20 @@ describe("after any sequence of joins, leaves, removals and changes", () => {
     ["7 zones, N = 5", { ...small, zones: 7, start: 6 }, { partitions: 128, replicas: 5 }],
     ["4 zones, N = 2", { ...small, zones: 4 }, { partitions: 64, replicas: 2 }],
     ["N = 1", small, { partitions: 64, replicas: 1 }],
-  ] as const)("replicas are spread and loads are as even as zones and weights allow: %s", (_, options, config) => {
-    everyStep(options, config, count(8, 150), (step) => {
-      expectSpread(step);
-      expectBalanced(step);
-    });
-  });
+  ] as const)(
+    "replicas are spread and loads are as even as zones and weights allow: %s",
+    async (_, options, config) => {
+      await everyStep(options, config, count(8, 150), (step) => {
+        expectSpread(step);
+        expectBalanced(step);
+      });
+    },
+  );
 
-  test("the same holds with up to 200 members", () => {
+  test("the same holds with up to 200 members", async () => {
     const options = { zones: 12, weightMax: 3, start: count(40, 195), stepsMax: 10 };
     const config = { partitions: count(1024, 8192), replicas: 3 };
-    const histories = fc.sample(acts(options), { numRuns: count(1, 4), seed: 7 });
+    const histories = await fc.sample(acts(options), { numRuns: count(1, 4), seed: 7 });
     for (const history of histories) {
       const events = logOf(history);
       eachStep(events, config, (step) => {
@@ -100,10 +108,10 @@ function isLimitedByZones({ targets, ring }: Step): boolean {
 }
 
 describe("as few replicas as possible move", () => {
-  test("at most a tenth more than the optimum of a min-cost flow, after any event", () => {
+  test("at most a tenth more than the optimum of a min-cost flow, after any event", async () => {
     const config = { partitions: 64, replicas: 3 };
     const options = { ...small, start: 4, stepsMax: 12 };
-    everyStep(options, config, count(8, 200), (step) => {
+    await everyStep(options, config, count(8, 200), (step) => {
       const least = leastMoves(step.targets, config.partitions, step.before);
       expect(step.moved).toBeGreaterThanOrEqual(least);
       expect(step.moved).toBeLessThanOrEqual(Math.max(least * 1.1, least + 2));
@@ -116,10 +124,10 @@ describe("as few replicas as possible move", () => {
     ["many zones", 12],
   ])(
     "a join moves the joiner's replicas, a leave the leaver's, and at most a tenth more, unless zones limit the choice: %s",
-    (_, zones) => {
+    async (_, zones) => {
       const config = { partitions: 512, replicas: 3 };
       const options = { zones, weightMax: 1, start: 14, stepsMax: 12 };
-      everyStep(options, config, count(4, 60), (step) => {
+      await everyStep(options, config, count(4, 60), (step) => {
         if (step.names.length < 12 || isLimitedByZones(step)) return;
         const held = step.before.flat().length;
         const leaverHeld = config.partitions * step.targets.width - held;
@@ -132,14 +140,14 @@ describe("as few replicas as possible move", () => {
     },
   );
 
-  test("replacing an instance moves nothing", () => {
-    everyStep(small, bigEnough, count(5, 50), (step) => {
+  test("replacing an instance moves nothing", async () => {
+    await everyStep(small, bigEnough, count(5, 50), (step) => {
       if (step.event.kind === "replaced") expect(step.moved + step.reordered).toBe(0);
     });
   });
 
-  test("few partitions change their first owner beyond those whose data moves", () => {
-    everyStep({ ...small, start: 8 }, bigEnough, count(5, 50), (step) => {
+  test("few partitions change their first owner beyond those whose data moves", async () => {
+    await everyStep({ ...small, start: 8 }, bigEnough, count(5, 50), (step) => {
       if (step.names.length < 8) return;
       expect(step.reordered).toBeLessThanOrEqual(step.moved + 8);
     });
@@ -172,8 +180,8 @@ describe("targets", () => {
     ]);
   });
 
-  test("ideals add up to the number of all replicas", () => {
-    fc.assert(
+  test("ideals add up to the number of all replicas", async () => {
+    await fc.assert(
       fc.property(acts(small), fc.integer({ min: 1, max: 5 }), (history, replicas) => {
         const members = history.map((act, i) => ({ name: `n${i}`, zone: `z${act.zone}`, weight: act.weight }));
         const { ideal, width } = targetsOf(members, 256, replicas);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { STAMP_MAX, type Stamp } from "../../src/base/hlc.js";
@@ -64,8 +64,8 @@ function encoded(event: MembershipEvent): Uint8Array {
 }
 
 describe("the encoding of events", () => {
-  test("is decoded to the same event, and no byte is left", () => {
-    fc.assert(
+  test("is decoded to the same event, and no byte is left", async () => {
+    await fc.assert(
       fc.property(anyEvent, (event) => {
         const reader = new Reader(text, encoded(event));
         expect(decodeMembershipEvent(reader)).toEqual(event);
@@ -100,10 +100,10 @@ describe("the order of the log", () => {
 });
 
 describe("members are a fold of the log", () => {
-  test("any order and repetition of the events gives the same members", () => {
+  test("any order and repetition of the events gives the same members", async () => {
     const history = acts({ zones: 3, weightMax: 3, start: 2, stepsMax: 25 });
-    fc.assert(
-      fc.property(history, fc.infiniteStream(fc.nat()), (history, order) => {
+    await fc.assert(
+      fc.property(history, fc.iterator(fc.nat()), (history, order) => {
         const events = logOf(history);
         const keyed = [...events, ...events].map((event) => ({ event, key: order.next().value }));
         const shuffled = keyed.sort((a, b) => a.key - b.key).map(({ event }) => event);

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Stamp } from "../../src/base/hlc.js";
 import type { MembershipEvent } from "../../src/ring/membership-log.js";
@@ -30,9 +30,9 @@ function contentOf(ring: Ring): unknown {
 }
 
 describe("the ring is a pure function of the membership facts", () => {
-  test("any order and repetition of the events gives the same ring", () => {
-    fc.assert(
-      fc.property(history, fc.infiniteStream(fc.nat()), (history, order) => {
+  test("any order and repetition of the events gives the same ring", async () => {
+    await fc.assert(
+      fc.property(history, fc.iterator(fc.nat()), (history, order) => {
         const events = logOf(history);
         const keyed = [...events, ...events].map((event) => ({ event, key: order.next().value }));
         const shuffled = keyed.sort((a, b) => a.key - b.key).map(({ event }) => event);
@@ -42,8 +42,8 @@ describe("the ring is a pure function of the membership facts", () => {
     );
   });
 
-  test("continuing from a previous ring gives the same ring as folding the whole log, also when an event arrives late", () => {
-    fc.assert(
+  test("continuing from a previous ring gives the same ring as folding the whole log, also when an event arrives late", async () => {
+    await fc.assert(
       fc.property(history, fc.nat(), fc.nat(), (history, at, cut) => {
         const events = logOf(history);
         const late = events[at % events.length] as MembershipEvent;
@@ -85,8 +85,8 @@ describe("the ring is a pure function of the membership facts", () => {
 });
 
 describe("preference lists", () => {
-  test("owners and fallbacks together are all members, each once; leaving members own nothing and come last", () => {
-    fc.assert(
+  test("owners and fallbacks together are all members, each once; leaving members own nothing and come last", async () => {
+    await fc.assert(
       fc.property(history, (history) => {
         const ring = foldRing(logOf(history), config);
         const leaving = ring.members.filter((member) => member.leaving).map((member) => member.name);

@@ -1,5 +1,5 @@
 /** Random membership histories, and what each event of one did to the ring. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Stamp } from "../../src/base/hlc.js";
 import type { MembershipEvent } from "../../src/ring/membership-log.js";
 import { foldMembers } from "../../src/ring/members.js";

@@ -126,8 +126,8 @@ describe("the encoding of a state", () => {
     expect(() => decoded(source)).toThrow(MalformedError);
   });
 
-  it("starts with the number of values and their expiry times", () => {
-    fc.assert(
+  it("starts with the number of values and their expiry times", async () => {
+    await fc.assert(
       fc.property(states, (state) => {
         const header = peekLive(new Reader(testPrimitives.text, encoded(state)));
         expect(header.valued).toBe(valued(state).length);
@@ -150,7 +150,7 @@ describe("the encoding of a state", () => {
     expect(decoded(source).siblings[0]?.value.buffer).toBe(source.buffer);
   });
 
-  it("decodes any bytes or refuses them, and encodes what it decoded to the same bytes", () => {
+  it("decodes any bytes or refuses them, and encodes what it decoded to the same bytes", async () => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
     const mutated = fc.tuple(states, changes, fc.boolean()).map(([state, drawn, cut]) => {
       const source = encoded(state);
@@ -158,7 +158,7 @@ describe("the encoding of a state", () => {
       return cut ? source.subarray(0, (drawn[0]?.[0] ?? 0) % source.length) : source;
     });
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(mutated, fc.uint8Array({ maxLength: 80 })), (source) => {
         try {
           expect(encoded(decoded(source))).toEqual(source.slice());
@@ -210,8 +210,8 @@ describe("a context's token", () => {
   const open = (token: Uint8Array, id = key): CausalContext | undefined =>
     openContext(testPrimitives, secret, id, token);
 
-  it("opens for the key that it was sealed for, with the same content", () => {
-    fc.assert(
+  it("opens for the key that it was sealed for, with the same content", async () => {
+    await fc.assert(
       fc.property(states, (state) => {
         const context = contextOf(state);
         const opened = open(seal(context));
@@ -262,8 +262,8 @@ describe("a context's token", () => {
 });
 
 describe("base64url", () => {
-  it("follows RFC 4648 §5 without padding, in both directions", () => {
-    fc.assert(
+  it("follows RFC 4648 §5 without padding, in both directions", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (source) => {
         const text = encodeBase64url(source);
         expect(text).toBe(Buffer.from(source).toString("base64url"));
@@ -273,8 +273,8 @@ describe("base64url", () => {
     );
   });
 
-  it("has one text for each byte string: an accepted text is encoded to itself", () => {
-    fc.assert(
+  it("has one text for each byte string: an accepted text is encoded to itself", async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: fc.constantFrom(..."AQgw-_9z=+/é ".split(""), "\u{1f600}"), maxLength: 9 }),
         (text) => {

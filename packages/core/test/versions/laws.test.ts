@@ -32,8 +32,8 @@ describe.each(cases)("merge obeys the laws of a join ($name)", ({ mode, operatio
     return drawn.map((i) => states[i % states.length]) as [KeyState, KeyState, KeyState];
   }
 
-  it("is commutative, associative and idempotent, and returns its argument if nothing is added", () => {
-    fc.assert(
+  it("is commutative, associative and idempotent, and returns its argument if nothing is added", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const [a, b, c] = three(history);
         const ab = merge(a, b, mode);
@@ -47,8 +47,8 @@ describe.each(cases)("merge obeys the laws of a join ($name)", ({ mode, operatio
     );
   });
 
-  it("leaves siblings whose clocks are pairwise concurrent and covered by the vector", () => {
-    fc.assert(
+  it("leaves siblings whose clocks are pairwise concurrent and covered by the vector", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const [a, b] = three(history);
         const merged = merge(a, b, mode);
@@ -64,8 +64,8 @@ describe.each(cases)("merge obeys the laws of a join ($name)", ({ mode, operatio
     );
   });
 
-  it("never uses a dot twice, also after a record was lost", () => {
-    fc.assert(
+  it("never uses a dot twice, also after a record was lost", async () => {
+    await fc.assert(
       fc.property(stepsArbitrary(40, operations), (steps) => {
         const replicas = cluster(mode);
         play(replicas, steps);
@@ -77,8 +77,8 @@ describe.each(cases)("merge obeys the laws of a join ($name)", ({ mode, operatio
     );
   });
 
-  it("gives equal bytes for equal states, which decode to the same state", () => {
-    fc.assert(
+  it("gives equal bytes for equal states, which decode to the same state", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const [a, b] = three(history);
         const merged = merge(a, b, mode);

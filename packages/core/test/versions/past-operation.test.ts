@@ -13,7 +13,7 @@ const pastOf = (number: number, n = number): PastOperation => {
 };
 
 describe("replaced operations", () => {
-  it("are decoded as they were encoded", () => {
+  it("are decoded as they were encoded", async () => {
     const counter = fc.integer({ min: 1, max: 2 ** 48 - 1 });
     const past = fc.record({
       operation: fc.record({
@@ -26,7 +26,7 @@ describe("replaced operations", () => {
       }),
       stamp: fc.integer({ min: 0, max: STAMP_MAX }).map(stamp),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(past), (operations) => {
         const bytes = encodePast(operations);
         expect(decodePast(bytes)).toEqual(operations);

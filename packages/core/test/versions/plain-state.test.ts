@@ -91,8 +91,8 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
     return { replicas, states: [...states, ...replicas.map(({ state }) => state)] };
   };
 
-  it("knows from when a state may be reaped", () => {
-    fc.assert(
+  it("knows from when a state may be reaped", async () => {
+    await fc.assert(
       fc.property(histories, (history) => {
         const states = played(history).states.filter((state) => toReplace(state) !== undefined);
         expect(states.map((state) => toReplace(state)?.reapableFromMs)).toEqual(states.map(reapableFromMs));
@@ -101,9 +101,9 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
     );
   });
 
-  it("accepts a state as a replacement only if merging gives exactly that state", () => {
+  it("accepts a state as a replacement only if merging gives exactly that state", async () => {
     let taken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (history) => {
         const { states } = played(history);
         for (const held of states) {
@@ -128,10 +128,10 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
     expect(taken).toBeGreaterThan(runs.numRuns);
   });
 
-  it("writes the same state as the general path", () => {
+  it("writes the same state as the general path", async () => {
     let written = 0;
     const into = new Writer(testPrimitives.text);
-    fc.assert(
+    await fc.assert(
       fc.property(
         histories,
         fc.constantFrom("operation", "receipt", "nameless"),
@@ -218,9 +218,9 @@ function vectorOf(state: KeyState): Uint8Array {
   return again.subarray(2, -1);
 }
 
-it("recognises an earlier write of the same client", () => {
+it("recognises an earlier write of the same client", async () => {
   const ids = fc.uint8Array({ minLength: 16, maxLength: 16, max: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(ids, ids, (earlier, later) => {
       const replica = new Replica(1);
       replica.put({ operation: { id: earlier, check: 1n } });
@@ -241,7 +241,7 @@ it.each([
   { deleted: true },
   { changes: bytes("r") },
   { touch, expiresAtMs: 5_000 },
-])("refuses changed bytes that the decoder of states refuses: %o", (kind) => {
+])("refuses changed bytes that the decoder of states refuses: %o", async (kind) => {
   const replica = new Replica(1);
   replica.put({ operation: { id: new Uint8Array(16).fill(1), check: 1n } });
   new Replica(2).receive(replica.state);
@@ -250,7 +250,7 @@ it.each([
   expect(new PlainState().read(whole)).toBe(true);
   const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.nat(whole.length), fc.boolean(), (places, cut, isCut) => {
       const changed = whole.slice(0, isCut ? cut : whole.length);
       for (const [at, byte] of places) if (at < changed.length) changed[at] = byte;

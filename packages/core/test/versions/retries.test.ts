@@ -207,8 +207,8 @@ function converge(steps: readonly Step[]): { current: string[]; expected: string
 }
 
 describe("an operation counts as one write, however many dots it got", () => {
-  it("when all replicas have merged, exactly the versions that no write replaced remain", () => {
-    fc.assert(
+  it("when all replicas have merged, exactly the versions that no write replaced remain", async () => {
+    await fc.assert(
       fc.property(stepsArbitrary(30, 5, false), (steps) => {
         const { current, expected } = converge(steps);
         expect(current.sort(compareStrings)).toEqual(expected.sort(compareStrings));

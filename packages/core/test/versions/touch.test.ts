@@ -16,8 +16,8 @@ const step = fc.record({
 
 const valuesOf = (state: KeyState): string[] => valued(state).map(({ value }) => String.fromCharCode(...value));
 
-it.each(["siblings", "lww"] as const)("no value that a delete had read comes back by a touch (%s)", (mode) => {
-  fc.assert(
+it.each(["siblings", "lww"] as const)("no value that a delete had read comes back by a touch (%s)", async (mode) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const ticks = { now: 1000 };
       const replicas = [1, 2, 3].map((instance) => new Replica(instance, mode, ticks));

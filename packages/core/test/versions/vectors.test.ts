@@ -44,8 +44,8 @@ function decode(source: Uint8Array): VersionVector {
 }
 
 describe("a version vector equals a simple map", () => {
-  it("in its content, for events in any order", () => {
-    fc.assert(
+  it("in its content, for events in any order", async () => {
+    await fc.assert(
       fc.property(histories, dots, (all, dot) => {
         const vector = vectorOf(all);
         expect(asMap(vector)).toEqual(dumb(all));
@@ -57,8 +57,8 @@ describe("a version vector equals a simple map", () => {
     );
   });
 
-  it("in union, dominance, order and masking", () => {
-    fc.assert(
+  it("in union, dominance, order and masking", async () => {
+    await fc.assert(
       fc.property(histories, histories, (xs, ys) => {
         const x = vectorOf(xs);
         const y = vectorOf(ys);
@@ -78,8 +78,8 @@ describe("a version vector equals a simple map", () => {
     );
   });
 
-  it("and has one encoding, whose size is known in advance", () => {
-    fc.assert(
+  it("and has one encoding, whose size is known in advance", async () => {
+    await fc.assert(
       fc.property(histories, histories, (xs, ys) => {
         const vector = vectorOf([...xs, ...ys]);
         const other = vectorOf(ys).union(vectorOf(xs));
@@ -99,7 +99,7 @@ describe("the encoding of a vector", () => {
     expect(encode(vector).length).toBeLessThan(16);
   });
 
-  it("decodes any bytes or refuses them, and encodes what it decoded to the same bytes", () => {
+  it("decodes any bytes or refuses them, and encodes what it decoded to the same bytes", async () => {
     const mutated = fc
       .tuple(histories, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }))
       .map(([all, changes]) => {
@@ -107,7 +107,7 @@ describe("the encoding of a vector", () => {
         for (const [at, byte] of changes) source[at % source.length] = byte;
         return source;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(mutated, fc.uint8Array({ maxLength: 40 })), (source) => {
         try {
           expect(encode(decode(source))).toEqual(source);

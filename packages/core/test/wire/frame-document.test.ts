@@ -3,11 +3,12 @@
  * its number.
  */
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Writer } from "../../src/base/bytes.js";
 import { encodeFrame, FrameParser, type Frame } from "../../src/wire/frame.js";
-import { allMessages, type Message } from "../../src/wire/messages.js";
+import { allMessages } from "../../src/wire/all-messages.js";
+import type { Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
 import { messagesByKind } from "./arbitrary/messages.js";
 
@@ -20,7 +21,7 @@ const example: readonly Frame[] = [
     envelope: {
       requestId: 0,
       deadlineMs: 0,
-      message: { kind: "hello", role: "client", name: "example", instance: 0, process: 0 },
+      message: { kind: "hello", role: "client", name: "example", instance: 0, process: 0, protocol: 7 },
     },
   },
   {
@@ -51,13 +52,16 @@ test("the example is what the code encodes and decodes", () => {
   expect(read).toEqual(example);
 });
 
-test("the table lists exactly the existing kinds of messages, with their numbers", () => {
+test("the table lists exactly the existing kinds of messages, with their numbers", async () => {
   const inTable = [...page.matchAll(/^\| (\d+) \| ([a-z-]+) \|/gm)]
     .map(([, number, kind]) => [Number(number), kind])
     .filter(([, kind]) => String(kind) in messagesByKind);
-  const inCode = Object.entries<fc.Arbitrary<Message>>(messagesByKind).map(([kind, messages]) => {
-    const [message] = fc.sample(messages, 1);
-    return [message === undefined ? 0 : allMessages.encode(new Writer(text), message), kind];
-  });
+  const inCode = await Array.fromAsync(
+    Object.entries<fc.Arbitrary<Message>>(messagesByKind),
+    async ([kind, messages]) => {
+      const [message] = await fc.sample(messages, { numRuns: 1 });
+      return [message === undefined ? 0 : allMessages.encode(new Writer(text), message), kind];
+    },
+  );
   expect(inTable).toEqual(inCode.toSorted(([a], [b]) => Number(a) - Number(b)));
 });

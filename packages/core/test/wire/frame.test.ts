@@ -1,9 +1,10 @@
 /** Frames are decoded however the stream is split, and an invalid stream is refused before it is buffered (I31). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
-import { encodeFrame, FRAME_HEADER_BYTES, FrameParser, PROTOCOL_VERSION, type Frame } from "../../src/wire/frame.js";
-import { allMessages } from "../../src/wire/messages.js";
+import { encodeFrame, FRAME_HEADER_BYTES, FrameParser, type Frame } from "../../src/wire/frame.js";
+import { PROTOCOL_VERSION } from "../../src/wire/protocol.js";
+import { allMessages } from "../../src/wire/all-messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 import { anyClusterId, anyEnvelope } from "./arbitrary/messages.js";
@@ -32,8 +33,8 @@ function cutAt(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
 }
 
 describe("a stream of frames", () => {
-  test("gives the original frames, wherever it is split", () => {
-    fc.assert(
+  test("gives the original frames, wherever it is split", async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 6 }), fc.array(fc.nat(), { maxLength: 8 }), (frames, places) => {
         expect(parse(cutAt(encode(frames), places))).toEqual(frames);
       }),
@@ -41,16 +42,16 @@ describe("a stream of frames", () => {
     );
   });
 
-  test("gives the same frames when split at any single byte, and when read byte by byte", () => {
-    const frames = fc.sample(anyFrame, { numRuns: count(6, 40), seed: 7 });
+  test("gives the same frames when split at any single byte, and when read byte by byte", async () => {
+    const frames = await fc.sample(anyFrame, { numRuns: count(6, 40), seed: 7 });
     const bytes = encode(frames);
     for (let at = 0; at <= bytes.length; at++)
       expect(parse([bytes.slice(0, at), bytes.slice(at)]).length).toBe(frames.length);
     expect(parse(Array.from(bytes, (byte) => Uint8Array.of(byte)))).toEqual(frames);
   });
 
-  test("delivers each frame as soon as its last byte arrives", () => {
-    const bytes = encode(fc.sample(anyFrame, { numRuns: 1, seed: 3 }));
+  test("delivers each frame as soon as its last byte arrives", async () => {
+    const bytes = encode(await fc.sample(anyFrame, { numRuns: 1, seed: 3 }));
     const parser = new FrameParser(allMessages, text, FRAME_BYTES_MAX);
     let delivered = 0;
     for (const [at, byte] of bytes.entries()) {
@@ -60,8 +61,8 @@ describe("a stream of frames", () => {
     }
   });
 
-  test("with a changed byte gives frames or a MalformedError, never another error", () => {
-    fc.assert(
+  test("with a changed byte gives frames or a MalformedError, never another error", async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { minLength: 1, maxLength: 3 }), fc.nat(), fc.nat(255), (frames, at, byte) => {
         const bytes = encode(frames);
         bytes[at % bytes.length] = byte;
@@ -71,8 +72,8 @@ describe("a stream of frames", () => {
     );
   });
 
-  test("of random bytes is refused with the first header", () => {
-    fc.assert(
+  test("of random bytes is refused with the first header", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: FRAME_HEADER_BYTES, maxLength: 300 }), (bytes) => {
         bytes[0] = 0x47;
         expect(() => parse([bytes])).toThrow(MalformedError);

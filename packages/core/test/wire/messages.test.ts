@@ -1,13 +1,12 @@
 /** Every message is decoded as it was encoded, and invalid bytes are refused with a MalformedError. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { limits } from "../../src/base/limits.js";
-import { BASE_PROTOCOL } from "../../src/wire/descriptor.js";
 import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
-import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
+import { allMessages } from "../../src/wire/all-messages.js";
+import { descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
-import { hasCurrentMerge, laterFieldsOf, mergeMarkOf } from "../../src/wire/put-messages.js";
 import { testPrimitives } from "../primitives.js";
 import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
 
@@ -21,8 +20,7 @@ function encode(message: Message): { readonly number: number; readonly bytes: Ui
 
 function decode(number: number, bytes: Uint8Array): Message {
   const reader = new Reader(text, bytes);
-  // A greeting notes the protocol of its frame, which these bytes lack.
-  const message = allMessages.decode(number, reader, number === descriptors.hello.number ? BASE_PROTOCOL : undefined);
+  const message = allMessages.decode(number, reader);
   reader.finish();
   return message;
 }
@@ -41,38 +39,20 @@ function decodeOrRefuse(number: number, bytes: Uint8Array): Message | undefined 
   }
 }
 
-/** Some messages end with fields that earlier versions do not know. Without them they are whole, too. */
-function withoutLastFields(message) {
-  if (message.kind === "aliased-put" || message.kind === "limited-put")
-    return withoutLastFields(message.put).map((put) => ({ ...message, put }));
-  // This leaves a put with a context that every coordinator refuses.
-  if (message.kind === "put" && message.document)
-    return [
-      {
-        ...message,
-        document: undefined,
-        changes: laterFieldsOf(message.document),
-        touch: mergeMarkOf(message.document),
-        replacesOwn: hasCurrentMerge(message.document) || undefined,
-        context: Uint8Array.of(0xff, 0xfe),
-      },
-    ];
-  const lacking = {
-    credential: undefined,
-    memberKey: undefined,
-    challenge: undefined,
-    lastRead: undefined,
-    deletedAt: undefined,
-    expiredByMs: undefined,
-  };
-  return [lacking, { challenge: undefined }].map((less) => ({ ...message, ...less }));
+/** A greeting may end before its last fields, and is whole without them. */
+function withoutLastFields(message: Message): Message[] {
+  if (message.kind !== "hello") return [];
+  return [{ credential: undefined, challenge: undefined }, { challenge: undefined }].map((less) => ({
+    ...message,
+    ...less,
+  }));
 }
 
 describe("every kind of message", () => {
   const numbers = new Set<number>();
   for (const [kind, messages] of Object.entries<fc.Arbitrary<Message>>(messagesByKind)) {
-    test(`${kind} is decoded as it was encoded`, () => {
-      fc.assert(
+    test(`${kind} is decoded as it was encoded`, async () => {
+      await fc.assert(
         fc.property(messages, (message) => {
           const { number, bytes } = encode(message);
           expect(decode(number, bytes)).toEqual(message);
@@ -81,8 +61,8 @@ describe("every kind of message", () => {
       );
     });
 
-    test(`${kind} has a number of its own`, () => {
-      const [message] = fc.sample(messages, 1);
+    test(`${kind} has a number of its own`, async () => {
+      const [message] = await fc.sample(messages, { numRuns: 1 });
       if (message === undefined) throw new Error("no sample");
       const { number } = encode(message);
       expect(numbers.has(number)).toBe(false);
@@ -92,8 +72,8 @@ describe("every kind of message", () => {
 });
 
 describe("invalid bytes", () => {
-  test("random bytes of any kind are refused with a MalformedError, and no other error", () => {
-    fc.assert(
+  test("random bytes of any kind are refused with a MalformedError, and no other error", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 255 }), fc.uint8Array({ maxLength: 200 }), (number, bytes) => {
         decodeOrRefuse(number, bytes);
       }),
@@ -101,8 +81,8 @@ describe("invalid bytes", () => {
     );
   });
 
-  test("a message with a changed byte is another message or refused", () => {
-    fc.assert(
+  test("a message with a changed byte is another message or refused", async () => {
+    await fc.assert(
       fc.property(anyMessage, fc.nat(), fc.integer({ min: 1, max: 255 }), (message, at, change) => {
         const { number, bytes } = encode(message);
         if (bytes.length === 0) return;
@@ -114,21 +94,29 @@ describe("invalid bytes", () => {
     );
   });
 
-  test("a message that is cut short or has an extra byte is refused", () => {
-    fc.assert(
+  test("a message that is cut short or has an extra byte is refused", async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         const { number, bytes } = encode(message);
         const whole = withoutLastFields(message).map((less) => encode(less).bytes.length);
         const accepted = [...bytes.keys()].filter((end) => decodeOrRefuse(number, bytes.subarray(0, end)));
         expect(accepted.filter((end) => !whole.includes(end))).toEqual([]);
-        expect(decodeOrRefuse(number, Uint8Array.of(...bytes, 0))).toBeUndefined();
+        // These may end with the spans of their cursors, where a 0 is an empty list.
+        const extra = message.kind === "lead" || message.kind === "led" ? 0x80 : 0;
+        expect(decodeOrRefuse(number, Uint8Array.of(...bytes, extra))).toBeUndefined();
       }),
       { numRuns: count(1_000, 100_000) },
     );
   });
 
   test("a greeting with marks is whole with and without a challenge, and needs at least one byte of them", () => {
-    const hello = { kind: "hello", role: "member", name: "n1", instance: 1, process: 2 } as const;
+    const hello = {
+      kind: "hello",
+      role: "member",
+      name: "n1",
+      instance: 1,
+      process: 2,
+    } as const;
     for (const more of [{}, { challenge: { random: new Uint8Array(16), dialled: "n2:7401" } }]) {
       const message = { ...hello, ...more, marks: Uint8Array.of(0, 0, 0) };
       expect(decode(descriptors.hello.number, encode(message).bytes)).toEqual(message);

@@ -3,13 +3,16 @@
  * protocol N. `KVORUM_RECORD=1` writes them for today's number, unless a release has that number.
  */
 import { readFileSync, writeFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FORMAT } from "../../../server/src/storage/data-folder/format-file.js";
 import { Writer } from "../../src/base/bytes.js";
-import { encodeFrame, FrameParser, isSpoken, PROTOCOL_VERSION, RELEASE } from "../../src/wire/frame.js";
-import { allMessages, type Message } from "../../src/wire/messages.js";
+import { encodeFrame, FrameParser } from "../../src/wire/frame.js";
+import { PROTOCOL_VERSION, RELEASE } from "../../src/wire/protocol.js";
+import { allMessages } from "../../src/wire/all-messages.js";
+import type { Message } from "../../src/wire/messages.js";
 import { testPrimitives } from "../primitives.js";
+import { featuresOf } from "./arbitrary/features.js";
 import { messagesByKind } from "./arbitrary/messages.js";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
@@ -38,23 +41,12 @@ function recordOf(protocol: number): { frame: string; message: Message }[] {
   return found;
 }
 
-/** The fields that a message has, and the values of those that choose from a list. */
-function* featuresOf(value: unknown, path: string): Generator<string> {
-  if (value === undefined) return;
-  const isChoice = typeof value === "string" && /\.(code|status|role|verdict|step|answer|order|scope)$/.test(path);
-  yield isChoice || typeof value === "boolean" ? `${path}=${value}` : path;
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return;
-  for (const [key, inner] of Object.entries(value))
-    yield* featuresOf(inner, `${path}.${Array.isArray(value) ? "*" : key}`);
-}
-
 /** For each feature of today's messages, a short message that has it. */
-function samples(numRuns: number): Map<string, Message> {
+async function samples(numRuns: number): Promise<Map<string, Message>> {
   const found = new Map<string, Message>();
   for (const arbitrary of Object.values<fc.Arbitrary<Message>>(messagesByKind)) {
-    const sized = fc
-      .sample(arbitrary, { seed: 1, numRuns })
-      .map((message) => ({ message, size: encode(message).length }));
+    const messages = await fc.sample(arbitrary, { seed: 1, numRuns });
+    const sized = messages.map((message) => ({ message, size: encode(message).length }));
     for (const { message } of sized.toSorted((a, b) => b.size - a.size))
       for (const feature of featuresOf(message, message.kind)) found.set(feature, message);
   }
@@ -69,25 +61,19 @@ test("today's version, folder format and protocol are the last row of versions.j
   expect(names).toEqual([...new Set(names)]);
 });
 
-test("today's messages are those recorded for today's protocol number, byte for byte", () => {
+test("today's messages are those recorded for today's protocol number, byte for byte", async () => {
   const isReleased = versions.some(({ protocol, release }) => protocol === PROTOCOL_VERSION && release !== undefined);
   if (process.env["KVORUM_RECORD"] !== undefined && !isReleased) {
-    const lines = [...new Set(samples(1_000).values())].map((message) => `${message.kind} ${encode(message)}\n`);
+    const lines = [...new Set((await samples(1_000)).values())].map(
+      (message) => `${message.kind} ${encode(message)}\n`,
+    );
     writeFileSync(new URL(`recorded/${PROTOCOL_VERSION}.txt`, import.meta.url), lines.toSorted().join(""));
   }
   const record = recordOf(PROTOCOL_VERSION);
   for (const { frame, message } of record) expect(encode(message), ADVICE).toBe(frame);
   const known = new Set(record.flatMap(({ message }) => [...featuresOf(message, message.kind)]));
   expect(
-    [...samples(40).keys()].filter((feature) => !known.has(feature)),
+    [...(await samples(40)).keys()].filter((feature) => !known.has(feature)),
     ADVICE,
   ).toEqual([]);
-});
-
-test("each message that the protocol before could send is read, with the same fields", () => {
-  expect(isSpoken(PROTOCOL_VERSION - 1)).toBe(true);
-  // Since then, fields may have been added at the end of the payload.
-  const payloadOf = (frame: string): string => frame.slice(48);
-  for (const { frame, message } of recordOf(PROTOCOL_VERSION - 1))
-    expect(payloadOf(encode(message)).slice(0, payloadOf(frame).length), message.kind).toBe(payloadOf(frame));
 });

@@ -1,11 +1,7 @@
 /** Released members send a refusal or a failure as text. The decoder names its reason, so these texts must stay readable. */
 import { expect, test } from "vitest";
-import { Reader, Writer } from "../../src/base/bytes.js";
-import { fail } from "../../src/base/failure.js";
 import { refusals } from "../../src/node/membership/members/refusals.js";
-import { readFailure, writeFailure } from "../../src/wire/failure-codec.js";
 import { refusalKindOf } from "../../src/wire/refusal.js";
-import { testPrimitives } from "../primitives.js";
 
 test.each([
   ["itself: this address leads back to the node that dialled it", "own-process"],
@@ -26,15 +22,4 @@ test.each([
 test("a member's refusals have their kinds", () => {
   const texts = [refusals.second, refusals.replaced, refusals.removed, refusals.copied].map((text) => text("n1"));
   expect(texts.map(refusalKindOf)).toEqual(["name-taken", "replaced", "removed", "copied"]);
-});
-
-test.each([
-  ["idempotency-mismatch", "this idempotency key was used for another call", "other-call"],
-  ["idempotency-mismatch", "this idempotency key was used for another write", undefined],
-  ["bad-parameter", "only an update can start from a remembered value", "not-an-update"],
-  ["overloaded", "this user's share of the node is used up: for any cause", "user-share"],
-] as const)("the failure %s with the text %j has the reason %s", (code, detail, reason) => {
-  const writer = new Writer(testPrimitives.text);
-  writeFailure(writer, fail(code, detail).failure);
-  expect(readFailure(new Reader(testPrimitives.text, writer.take())).reason).toBe(reason);
 });

@@ -29,6 +29,7 @@ import { problemError } from "./exit.js";
 import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
+import type { SubscriptionList } from "../api/rest/subscriptions/schemas.js";
 import type { Held } from "../api/rest/backups/snapshots.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type ListedItem } from "./http/envelope.js";
@@ -76,8 +77,8 @@ export class KvorumApi {
   }
 
   /**
-   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined if an earlier release finds no
-   * trace of the key.
+   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined in a strongly
+   * consistent bucket.
    */
   async context(bucket: string, key: Key): Promise<string | undefined> {
     const path = keyPath(bucket, key);
@@ -154,6 +155,19 @@ export class KvorumApi {
     return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ ...page, cursor: page.cursor ?? undefined })}`);
   }
 
+  sizes(bucket: string, page: Parameters): Promise<KeyPage & { readonly sizes: readonly number[] }> {
+    return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ sizes: true, ...page })}`);
+  }
+
+  subscriptions(bucket?: string): Promise<SubscriptionList> {
+    return this.json(`/v1/subscriptions${query({ bucket })}`);
+  }
+
+  async deleteSubscription(bucket: string, name: string): Promise<void> {
+    const path = `/v1/subscriptions/${bucketSegment(bucket)}/${encodeURIComponent(name)}`;
+    expect(await this.http.send({ method: "DELETE", path }), 204);
+  }
+
   entries(bucket: string, page: Parameters): Promise<{ entries: readonly ListedItem[]; cursor: string | null }> {
     return this.#items(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
   }
@@ -214,6 +228,11 @@ export class KvorumApi {
     return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
   }
 
+  /** Applies a JSON Merge Patch to the settings, so it changes only the rules and indexes that it names. */
+  patchBucket(bucket: string, patch: object): Promise<BucketConfig> {
+    return this.submit("PATCH", `/v1/buckets/${bucketSegment(bucket)}`, patch);
+  }
+
   async deleteBucket(bucket: string): Promise<void> {
     expect(await this.http.send({ method: "DELETE", path: `/v1/buckets/${bucketSegment(bucket)}` }), 204);
   }
@@ -258,7 +277,6 @@ export class KvorumApi {
   }
 
   async remove(name: string, flags: RemovalFlags): Promise<RemovalView> {
-    // Only flags that are set, because a node of release 0.1 refuses those that it does not know.
     const set = (["force", "loseWrites"] as const).filter((flag) => flags[flag] === true);
     const query = set.map((flag, at) => `${at === 0 ? "?" : "&"}${flag}=true`).join("");
     const path = `/v1/cluster/members/${encodeURIComponent(name)}${query}`;
@@ -303,11 +321,6 @@ export class KvorumApi {
     return await this.submit("POST", "/v1/backup/cuts", {});
   }
 
-  /** Begins or ends the named pause for a backup. False if it has ended by itself. */
-  async backupPause(method: "PUT" | "DELETE", name: string): Promise<boolean> {
-    return expect(await this.http.send({ method, path: `/v1/backup/pauses/${name}` }), 204, 404).status === 204;
-  }
-
   /** The whole document, also with fields that the type does not list: `--json` prints them. */
   async json<T>(path: string): Promise<T> {
     return jsonOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
@@ -315,7 +328,7 @@ export class KvorumApi {
 
   /** Sends a document, with the writer's name as a header. Returns the document of the answer. */
   async submit<T>(
-    method: "POST" | "PUT",
+    method: "POST" | "PUT" | "PATCH",
     path: string,
     document: object,
     status = 200,

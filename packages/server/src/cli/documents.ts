@@ -32,20 +32,11 @@ const PATHS_IN_LINE_MAX = 3;
 const CANDIDATE_CHARS_MAX = 40;
 
 /**
- * Sends the request of a list or a watch. Scripts rely on the output, so only a terminal gets documents without the flag.
- * It gets siblings from a node of release 0.2, which refuses the parameter.
+ * The parameter `siblings` of a list or a watch. Scripts rely on the output, so only a terminal gets documents without
+ * the flag.
  */
-export async function withDocuments<T>(
-  cli: Cli,
-  { document, json }: DocumentOptions,
-  ask: (siblings: "document" | undefined) => Promise<T>,
-): Promise<T> {
-  if (document === true) return await ask("document");
-  if (json === true || cli.io.stdout.isTTY !== true) return await ask(undefined);
-  return await ask("document").catch((error: unknown) => {
-    if (error instanceof CliError && error.problem.status === 400) return ask(undefined);
-    throw error;
-  });
+export function siblingsParameter(cli: Cli, { document, json }: DocumentOptions): "document" | undefined {
+  return document === true || (json !== true && cli.io.stdout.isTTY === true) ? "document" : undefined;
 }
 
 /** As `cli.printJson`, but merged numbers keep their digits. */
@@ -116,7 +107,7 @@ export async function tellQuestions(
   cli.say(`to resolve, run: ${keyCommand(cli, "resolve", name, [], options)}`);
 }
 
-/** In the order in which the candidates are named. A node of release 0.3 tells neither writers nor times. */
+/** In the order in which the candidates are named. */
 function writersLine({ candidates }: OpenConflict): string {
   const sets = candidates.flatMap(({ writer, timestamp }) =>
     timestamp === undefined

@@ -25,7 +25,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum get names ada --only-version",
     "kvorum get carts alice --json --r all",
   ],
-  delete: ["kvorum delete carts alice"],
+  delete: [
+    "kvorum delete carts alice",
+    "kvorum delete carts alice --purge             # also erase its history",
+    "kvorum delete carts --prefix acme/ --dry-run  # list the keys of a tenant",
+  ],
   transaction: [
     `kvorum transaction '[{"op":"get","bucket":"names","key":"ada"}]'`,
     "kvorum transaction --json < transfer.json",
@@ -56,6 +60,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   explain: ["kvorum explain carts alice"],
   history: ["kvorum history sessions s17", "kvorum history sessions s17 --restore a982db4348cb.1.41:4"],
+  subscriptions: ["kvorum subscriptions", "kvorum subscriptions orders --json"],
   hot: ["kvorum hot --limit 3"],
   status: ["kvorum status --url http://10.0.0.1:7400", "kvorum status --jobs"],
   health: ["kvorum health --wait 30s && echo ready"],

@@ -2,7 +2,6 @@
  * How a command ends: its exit codes, and the error class that contains a problem (RFC 9457) for the person and for
  * scripts.
  */
-import { AT_RECORD } from "@kvorum/core/checks";
 import { shownNames } from "@kvorum/core/checks";
 
 export const exitCodes = { done: 0, failed: 1, usage: 2, notFound: 3, siblings: 4, storage: 5, partial: 6 } as const;
@@ -79,14 +78,7 @@ export function messageOf(error: unknown): string {
   return oneLine(error instanceof Error ? error.message : String(error));
 }
 
-/** `record-away`: the owners of a transaction's record are down. `no-filter`, `no-merge`: an earlier release refuses that parameter. */
-type Reason = "record-away" | "no-filter" | "no-merge";
-
-/** Released nodes tell these refusals apart only by their text. This is the one place where a command reads it. */
-export function reasonOf(error: unknown): Reason | undefined {
-  if (!(error instanceof CliError)) return undefined;
-  const { type, status, detail } = error.problem;
-  if (detail.includes(AT_RECORD)) return "record-away";
-  if (type === "urn:kvorum:bad-parameter" && detail.startsWith('there is no "merge" here')) return "no-merge";
-  return status === 400 && /\bmerges\b/.test(detail) ? "no-filter" : undefined;
+/** A person has answered a question with no. */
+export function cancelled(): CliError {
+  return failedError("cancelled", "Cancelled", "nothing was changed");
 }

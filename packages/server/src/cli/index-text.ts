@@ -1,5 +1,5 @@
 /** Indexes at the command line: `NAME=/path,/path` as users type it, and the state of a build in words. */
-import type { IndexSetting, IndexSettings, IndexView } from "@kvorum/core";
+import type { IndexSetting, IndexView } from "@kvorum/core";
 import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError } from "commander";
 import type { Cli } from "./cli.js";
@@ -21,12 +21,11 @@ export function indexChanges(isLocal: boolean): (text: string, earlier?: readonl
   };
 }
 
-/** A bucket's indexes are one setting, so those that the command does not name are sent again. */
-export function changedIndexes(indexes: IndexSettings = {}, changes: readonly IndexChange[]): IndexSettings {
+/** The JSON Merge Patch of a bucket's indexes that makes these changes. */
+export function indexesPatch(changes: readonly IndexChange[]): object {
   // Removals come first, so that one command can turn a local index into another kind.
   const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
-  const all = [...new Map([...Object.entries(indexes), ...ordered])];
-  return Object.fromEntries(all.filter((entry): entry is [string, IndexSetting] => entry[1] !== undefined));
+  return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
 }
 
 export function buildText({ ready, progress, members }: IndexView): string {

@@ -36,8 +36,7 @@ export function processIo(): Io {
   if (prepareForHangup()) signals.push("SIGHUP");
   return {
     stdin: process.stdin,
-    // After a plain stat of a pipe, Node.js 20 stops resolving symbolic links of the modules that it loads. `bigint` avoids that.
-    stdout: fstatSync(1, { bigint: true }).isFile() ? fileOutput() : process.stdout,
+    stdout: fstatSync(1).isFile() ? fileOutput() : process.stdout,
     stderr: process.stderr,
     env: process.env,
     get invocation() {

@@ -8,6 +8,7 @@ import { CliError, exitCodes, messageOf, problemLine, type ExitCode, type Proble
 import { asTyped } from "./examples.js";
 import { processIo, write, type Io } from "./io.js";
 import { printableLines } from "./output.js";
+import { titleWithoutSecrets } from "./process-title.js";
 import { buildProgram, usageMistake } from "./program.js";
 import { argumentBytes, refuseDamaged } from "./typed-arguments.js";
 
@@ -29,7 +30,11 @@ const services: Services = {
 
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
-  const io = Object.assign(processIo(), { argumentBytes });
+  const title = titleWithoutSecrets([process.argv0, ...process.execArgv, ...argv.slice(1)]);
+  // The title replaces the arguments in the process's memory, so their bytes are read first.
+  const bytes = title === undefined ? undefined : argumentBytes();
+  if (title !== undefined) process.title = title;
+  const io = Object.assign(processIo(), { argumentBytes: title === undefined ? argumentBytes : () => bytes });
   io.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
     if (io.outlivesReader === true) return;
     // The program that reads our output may have ended, as `head` does after some lines. That needs no message.

@@ -58,6 +58,10 @@ export const groups: readonly Group[] = [
     commands: ["history"],
     add: async (to, cli) => (await import("./commands/history.js")).addHistoryCommand(to, cli),
   },
+  {
+    commands: ["subscriptions"],
+    add: async (to, cli) => (await import("./commands/subscriptions.js")).addSubscriptionsCommand(to, cli),
+  },
   { commands: ["hot"], add: async (to, cli) => (await import("./commands/hot.js")).addHotCommand(to, cli) },
   {
     commands: ["status", "members", "ring"],
@@ -114,6 +118,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
     "range",
     "find",
     "watch",
+    "subscriptions",
     "buckets",
     "bucket",
     "history",

@@ -3,7 +3,7 @@
  * keeps versions that were written later.
  */
 import { clockJson, peekContext } from "@kvorum/core";
-import { nodeText } from "@kvorum/client/internal";
+import { nodeText, withoutReadName } from "@kvorum/client/internal";
 import type { Envelope, SiblingView } from "./http/envelope.js";
 
 export interface Shown {
@@ -18,8 +18,9 @@ export function shownWith(
   context: string,
   { context: current, siblings }: Pick<Envelope, "context" | "siblings">,
 ): Shown | undefined {
-  if (context === current) return { siblings, isWhole: true };
-  const seen = peekContext(nodeText, Buffer.from(context, "base64url"));
+  const token = withoutReadName(context);
+  if (token === withoutReadName(current)) return { siblings, isWhole: true };
+  const seen = peekContext(nodeText, Buffer.from(token, "base64url"));
   if (seen === undefined) return undefined;
   const clock = new Map(Object.entries(clockJson(seen.vector)));
   const shown = siblings.filter(({ dot }) => {

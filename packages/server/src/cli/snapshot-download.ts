@@ -23,8 +23,6 @@ export async function downloadSnapshot(ask: Ask): Promise<Readable> {
   const from = (offset: number): Promise<Download> => ask({ [SNAPSHOT_HEADER]: name, [OFFSET_HEADER]: String(offset) });
   const first = await persisting(CUT, () => from(0));
   const bytes = Number(first.headers[LENGTH_HEADER.toLowerCase()]);
-  // A member of version 0.1.0 keeps no snapshot.
-  if (Number.isNaN(bytes)) return first.body;
   async function* contents(): AsyncGenerator<Uint8Array> {
     const rest = async (offset: number): Promise<{ body: Readable; offset: number }> => {
       const { body } = await persisting(CUT_OR_REFUSED, () => from(offset));

@@ -112,7 +112,7 @@ export async function hintingAtTable(
 async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (!isName(name)) return undefined;
   const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
-    // A node of an earlier release has no such route. If the URL is wrong, the command's own request will say so.
+    // If the URL is wrong, the command's own request will say so.
     if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;
     throw error;
   });

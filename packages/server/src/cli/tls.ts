@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsOptions } from "@kvorum/client";
-import { checkTls, type PemFile, type TlsFiles } from "@kvorum/client/tls";
+import { checkTls, type PemFile, type TlsFiles } from "@kvorum/client/internal/tls";
 import { messageOf, usageError } from "./exit.js";
 
 /**

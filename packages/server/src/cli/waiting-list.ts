@@ -1,18 +1,9 @@
 /** Lists of the keys that wait for a decision, without those that merge by themselves. */
 import type { ConflictViews } from "@kvorum/core";
 import type { Cli } from "./cli.js";
-import { reasonOf } from "./exit.js";
 import { plural } from "./output.js";
 
 export type LeftOut = Pick<ConflictViews, "others" | "unchecked">;
-
-/** Undefined if the node refuses the filter, as release 0.2 does. */
-export function ifFiltered<Page>(page: Promise<Page>): Promise<Page | undefined> {
-  return page.catch((error: unknown) => {
-    if (reasonOf(error) === "no-filter") return undefined;
-    throw error;
-  });
-}
 
 /** `hint`: follows the number of keys that merge. */
 export function tellLeftOut(cli: Cli, { others = 0, unchecked = 0 }: LeftOut, hint: string): void {

@@ -15,8 +15,8 @@ export function normalizedOrigin(written: string): string | undefined {
 }
 
 /**
- * Why a normalized origin allows no page, or undefined. That only causes a warning, because release 0.4 starts with such
- * a value, and the node's other origins must go on working.
+ * Why a normalized origin allows no page, or undefined. That only causes a warning, because the node's
+ * other origins must go on working.
  */
 export function wildcardProblem(origin: string): string | undefined {
   if (!origin.includes("*") || /^[^:]+:\/\/\*\.(localhost|[^*.:]+(\.[^*.:]+)+)(:\d+)?$/.test(origin)) return undefined;

@@ -9,22 +9,31 @@ import type { NodeConfig } from "./node-config.js";
 type Exposure = Pick<NodeConfig, "dynamodb" | "auth" | "joinToken" | "tls" | "tlsOptional" | "insecure"> & {
   readonly http: Address | undefined;
   readonly listen: Address | undefined;
+  readonly httpHosts?: readonly string[] | undefined;
 };
+
+const REQUIRE_AUTH = "require authentication with --auth";
 
 /** Whether other machines can use this node without a token, or read what it sends and receives. */
 export function isExposed(config: Exposure): boolean {
-  return addressForOthers(config) !== undefined && missing(config).length > 0;
+  return isOpenToProxy(config) || (addressForOthers(config) !== undefined && missing(config).length > 0);
 }
 
 /** @throws ConfigError if the node would be exposed and `insecure` is not set */
 export function refuseExposure(config: Exposure): void {
   const address = addressForOthers(config);
   const lacks = missing(config);
-  if (config.insecure || address === undefined || lacks.length === 0) return;
-  throw new ConfigError(
-    `other machines can reach ${formatAddress(address)}: ${lacks.join(" and ")}, or allow unprotected access ` +
-      "with --insecure; see docs/guide/access.md",
-  );
+  if (config.insecure || !isExposed(config)) return;
+  const problem =
+    address !== undefined && lacks.length > 0
+      ? `other machines can reach ${formatAddress(address)}: ${lacks.join(" and ")}`
+      : `--http-hosts lets other machines use this node through a proxy: ${REQUIRE_AUTH}`;
+  throw new ConfigError(`${problem}, or allow unprotected access with --insecure; see docs/guide/access.md`);
+}
+
+/** The proxy may provide TLS, so only tokens are needed. */
+function isOpenToProxy(config: Exposure): boolean {
+  return (config.httpHosts ?? []).length > 0 && missing(config).includes(REQUIRE_AUTH);
 }
 
 function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undefined {
@@ -34,7 +43,7 @@ function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undef
 function missing({ auth, joinToken, tls, tlsOptional }: Exposure): readonly string[] {
   return [
     // Only a cluster that asks for tokens gives a join token.
-    ...(auth || joinToken !== undefined ? [] : ["require authentication with --auth"]),
+    ...(auth || joinToken !== undefined ? [] : [REQUIRE_AUTH]),
     ...(tls === undefined ? ["encrypt with --tls"] : tlsOptional ? ["leave out --tls-optional"] : []),
   ];
 }

@@ -108,7 +108,7 @@ export const settings = {
   },
   "http-hosts": {
     argument: "<name,…>",
-    help: "additional host names that HTTP clients may use for this node, such as that of a load balancer",
+    help: "additional host names that HTTP clients may use for this node, such as that of a load balancer; needs --auth or --insecure",
   },
   "cors-origin": {
     argument: "<url,…>",

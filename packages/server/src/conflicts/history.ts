@@ -42,6 +42,8 @@ export interface Resolution {
   /** The number of documents that list these keys; 0 for a person's decision. */
   readonly pages: number;
   readonly undone: Undone | null;
+  /** The key was also written by a client that the decision had not seen. An undo would lose that write (I1756). */
+  readonly wasConcurrent?: true | undefined;
 }
 
 const count = z.int().nonnegative();
@@ -62,6 +64,7 @@ export const storedResolution: z.ZodType<Resolution> = z.looseObject({
   count,
   pages: count,
   undone: z.looseObject({ at: count, by: person }).nullable(),
+  wasConcurrent: z.literal(true).optional(),
 });
 
 export function storedRule(rule: Rule | undefined): Pick<Resolution, "rule" | "laterRule"> {
@@ -80,9 +83,9 @@ export interface HistoryLine extends Resolution {
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();
   return entries.map((entry) => {
-    const { id, bucket, key, sort, at, undone } = entry;
+    const { id, bucket, key, sort, at, undone, wasConcurrent } = entry;
     const about = bucket === null || key === null ? id : nameOf({ bucket, key, sort });
-    const undoable = undone === null && !decided.has(about) && nowMs - at < 1_000 * KEPT_SECONDS;
+    const undoable = undone === null && !wasConcurrent && !decided.has(about) && nowMs - at < 1_000 * KEPT_SECONDS;
     decided.add(about);
     return { ...entry, undoable };
   });
@@ -134,10 +137,9 @@ function fitting(entries: readonly Resolution[]): readonly Resolution[] {
   return entries.filter((entry) => (bytes += Buffer.byteLength(JSON.stringify(entry)) + 1) <= limits.valueBytesMax);
 }
 
-/** Removes the entries about a bucket that was deleted. */
-export async function forgetDecisions(keys: NodeKeys, bucket: string): Promise<void> {
+export async function forgetDecisions(keys: NodeKeys, isErased: (entry: Resolution) => boolean): Promise<void> {
   await changeDocument(keys, NAME, resolutionList, {
     ttlSeconds: 0,
-    to: (all) => (all.some((entry) => entry.bucket === bucket) ? all.filter((entry) => entry.bucket !== bucket) : all),
+    to: (all) => (all.some(isErased) ? all.filter((entry) => !isErased(entry)) : all),
   });
 }

@@ -4,13 +4,14 @@
  * replicas. A state may be many times as large as a value may be; then it is stored in parts, under keys of their own.
  */
 import { createHash } from "node:crypto";
-import { MalformedError, SYSTEM_BUCKET, live, peekContext, type KeyState } from "@kvorum/core";
+import { MalformedError, SYSTEM_BUCKET, limits, live, peekContext, type KeyPage, type KeyState } from "@kvorum/core";
 import { z } from "zod";
 import { KEPT_SECONDS, newest, storedResolution, type Resolution } from "./history.js";
 import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { parsed } from "./system-documents.js";
 
 const STORED = { contentType: "application/octet-stream", ttlSeconds: KEPT_SECONDS };
+const RECORD_PREFIX = "key/";
 const RESOLUTIONS_MAX = 20;
 const LINE_BREAK = 0x0a;
 /** Leaves room in one value for the line of JSON, whose decisions each contain the key. */
@@ -113,6 +114,39 @@ export async function changeRecord(
   await keys.write(placeOf(name), { value, context, ...STORED });
 }
 
+/** Deletes the key's record and the state in it, if `isErased` holds for the time of its last decision. */
+export async function dropRecord(
+  keys: NodeKeys,
+  name: Name,
+  isErased: (name: Name, atMs: number) => boolean,
+): Promise<void> {
+  const { record, context } = await find(keys, name);
+  if (record === undefined || !isErased(name, record.resolutions[0]?.at ?? 0)) return;
+  await dropState(keys, record);
+  await keys.write(placeOf(name), { value: undefined, context });
+}
+
+/** All keys that have a record. This reads every record. */
+export async function* namesWithRecords(keys: NodeKeys): AsyncGenerator<Name> {
+  let cursor: string | undefined;
+  do {
+    const query = {
+      bucket: SYSTEM_BUCKET,
+      prefix: RECORD_PREFIX,
+      limit: limits.listLimitDefault,
+      ...(cursor && { cursor }),
+    };
+    const paging = keys.renewed();
+    const page = await paging.ask<KeyPage>((reply) => keys.node.listKeys(query, paging.leftMs(), reply));
+    for (const key of page.keys) {
+      const { state } = await keys.renewed().read({ bucket: SYSTEM_BUCKET, key });
+      const [record] = live(state, keys.nowMs()).flatMap(({ value }) => decode(keys, value) ?? []);
+      if (record !== undefined) yield record;
+    }
+    cursor = page.cursor ?? undefined;
+  } while (cursor !== undefined);
+}
+
 async function find(
   keys: NodeKeys,
   name: Name,
@@ -154,5 +188,5 @@ function isState(keys: NodeKeys, body: Uint8Array): boolean {
 /** The record is named by a hash, because the key's own name may already have the greatest length. */
 function placeOf(name: Name): Name {
   const hash = createHash("sha256").update(nameOf(name)).digest("hex");
-  return { bucket: SYSTEM_BUCKET, key: `key/${hash.slice(0, 32)}` };
+  return { bucket: SYSTEM_BUCKET, key: RECORD_PREFIX + hash.slice(0, 32) };
 }

@@ -50,6 +50,12 @@ export interface ReadKey extends Pick<Got, "merging"> {
   readonly context: Uint8Array;
 }
 
+/** Identifies the save of a document: the name of its read, and that of its caller's token. */
+export interface Saver {
+  readonly readName: string;
+  readonly caller: string;
+}
+
 export interface KeyWrite {
   /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined;
@@ -62,6 +68,8 @@ export interface KeyWrite {
   readonly writer?: string | undefined;
   /** Identifies the write, so that a repeated one has no further effect. */
   readonly operation?: string;
+  /** Identifies the write in place of `operation`. */
+  readonly saver?: Saver | undefined;
   /** This is the first attempt, so the owners need not search for an earlier one. */
   readonly isFirst?: boolean;
   /** The value is known to be an item of the table to which the bucket belongs. Other writes are refused there. */
@@ -180,7 +188,17 @@ export class NodeKeys {
   async write(name: Name, write: KeyWrite): Promise<Uint8Array> {
     const { node } = this.#options;
     const { id } = this.keyOf(name);
-    const { value, contentType = "", context, ttlSeconds, expiresAtMs, writer, operation, isFirst = false } = write;
+    const {
+      value,
+      contentType = "",
+      context,
+      ttlSeconds,
+      expiresAtMs,
+      writer,
+      operation,
+      saver,
+      isFirst = false,
+    } = write;
     const expiry = { ttlSeconds, expiresAtMs };
     const put = {
       id,
@@ -201,7 +219,8 @@ export class NodeKeys {
         via: write.isOfTable === true ? "dynamodb" : "http",
         timeoutMs: this.leftMs(),
       });
-      node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
+      const command = { kind: "put", ...put, operation: tag, changes: write.changes } as const;
+      node.put(request, saver ? node.names.save(saver.caller, command, saver.readName, undefined) : command, reply);
     });
     return done.context;
   }

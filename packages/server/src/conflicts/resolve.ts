@@ -17,11 +17,19 @@ import {
   type Sibling,
 } from "@kvorum/core";
 import { expiresProblem, writeBack, type EncodedValue, type WriteBack } from "@kvorum/core/checks";
-import { decisionWrite, expiring, isWrittenBy, shownIn, shownVersion, unharmed } from "./decision-writes.js";
+import {
+  afterChanges,
+  decisionWrite,
+  expiring,
+  isWrittenBy,
+  shownIn,
+  shownVersion,
+  unharmed,
+} from "./decision-writes.js";
 import { remember, storedRule, type Resolution, type Rule } from "./history.js";
-import { changeRecord, dropState, storeState, type KeyRecord } from "./key-record.js";
+import { changeRecord, dropState, readRecord, storeState, type KeyRecord } from "./key-record.js";
 import { DECIDE, ITEM_WRITE, RECORD } from "./computations.js";
-import { type KeyWrite, type Name, type NodeKeys, type ReadKey } from "./node-keys.js";
+import { type KeyWrite, type Name, type NodeKeys, type ReadKey, type Saver } from "./node-keys.js";
 import { NodeFailure } from "../base/node-failure.js";
 import { readAsPrograms } from "./inbox.js";
 import { returnable, returnedState } from "./shown-state.js";
@@ -37,6 +45,8 @@ export interface Decision {
   readonly state?: Uint8Array | undefined;
   /** The value is an edit of the document: the questions whose paths it leaves alone stay open. */
   readonly isDocument?: boolean | undefined;
+  /** Set for an edit of a document that may have been sent before, with the same `id`. */
+  readonly saver?: Saver | undefined;
   /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
   readonly result:
     | { readonly delete: true }
@@ -71,7 +81,7 @@ export class Unmerged extends Error {
 }
 
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
-  const { how, by, batch } = decision;
+  const { how, by, batch, saver } = decision;
   const table = keys.tableOf(name.bucket);
   // Without a context, the write of a document would replace a value that was created since (I1130).
   const isNew = decision.context.length === 0 && table === undefined;
@@ -95,9 +105,14 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     table === undefined ? asked : await keys.compute(ITEM_WRITE, { table, name, write: asked, versions: basis });
   const changes = isDocument ? undefined : await changesOf(keys, name.bucket, read, write);
   const document = isDocument ? ({ action: "put", read: returnable(state ?? found.body) } as const) : undefined;
+  const first = saver && (await unharmed(readRecord(keys, name)))?.resolutions.find(({ id }) => id === decision.id);
+  // A resend keeps the record of its first attempt, which has the state from before the save.
+  if (first !== undefined)
+    return repeated(keys, name, first, await keys.write(name, { ...write, document, writer: by, saver }));
   const replacedAll = keys.keepsLastWrite(name.bucket);
   const unseen = live(found.state, keys.nowMs()).filter((version) => !shown.includes(version)).length;
   const overwritten = replacedAll ? unseen : 0;
+  const isConcurrent = !replacedAll && isWrittenSince(keys, found.state, seen);
   const entry: Resolution = {
     id: decision.id ?? randomUUID(),
     at: keys.nowMs(),
@@ -110,6 +125,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
     count: 1,
     pages: 0,
     undone: null,
+    wasConcurrent: isConcurrent || undefined,
   };
   const decided: KeyRecord = {
     ...name,
@@ -124,7 +140,7 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const operation = decisionWrite(resolution.id);
   const context = await keys
     .renewed()
-    .write(name, { ...write, changes, document, writer: by, operation, isFirst: true })
+    .write(name, { ...write, changes, document, writer: by, operation, saver, isFirst: true })
     .catch(async (error: unknown) => {
       if (error instanceof NodeFailure && error.problem.effect === "none") {
         await keys.afterwards("a refused decision is in its key's history", async (later) => {
@@ -160,6 +176,24 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   }
   const siblings = standing?.length ?? newer + (write.value === undefined ? 0 : 1);
   return { resolution, context, siblings, newer, overwritten, questions };
+}
+
+/** Whether the key was written or deleted after the read that gave `context`. */
+function isWrittenSince(keys: NodeKeys, { siblings }: KeyState, context: Uint8Array): boolean {
+  if (context.length === 0 || isTokenOfNothing(context)) return siblings.some(({ deleted }) => !deleted);
+  const seen = peekContext(keys.primitives.text, context)?.vector;
+  return siblings.some(({ dot }) => !seen?.covers(dot));
+}
+
+async function repeated(keys: NodeKeys, name: Name, resolution: Resolution, context: Uint8Array): Promise<Resolved> {
+  const { state } = await afterChanges("the save is stored", keys.renewed().read(name));
+  const standing = live(state, keys.nowMs());
+  const isOwn = isWrittenBy(keys, name, [], Buffer.from(context).toString("base64url"));
+  const newer = standing.filter((version) => !isOwn(version)).length;
+  const questions = await keys.afterwards("a key was not merged after a decision", (later) =>
+    questionsIn(later, name, state),
+  );
+  return { resolution, context, siblings: standing.length, newer, overwritten: 0, questions };
 }
 
 async function questionsIn(keys: NodeKeys, { bucket }: Name, state: KeyState): Promise<number | undefined> {
@@ -282,5 +316,11 @@ async function changesOf(
   const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));
   if (!read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector).dominates(seen)) return undefined;
   const { merge: rules = {}, changes } = keys.node.bucketConfig(bucket);
-  return keys.computeIfPossible(RECORD, { versions: read, written: { value, contentType }, rules, changes });
+  return keys.computeIfPossible(RECORD, {
+    versions: read,
+    written: { value, contentType },
+    rules,
+    changes,
+    intent: "assign",
+  });
 }

@@ -30,6 +30,7 @@ export class UnknownResolution extends Error {
 }
 
 const RESOLVED_AGAIN = "it was resolved again since";
+const WAS_CONCURRENT = "it was concurrent with another write, which an undo would lose; edit the key instead";
 const TRIES_MAX = 3;
 
 /**
@@ -54,6 +55,7 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   const resolution = known?.resolutions.find((each) => each.id === id);
   if (known === undefined || resolution === undefined) throw new UnknownResolution();
   if (known.resolutions[0]?.id !== id) throw new ChangedSince(RESOLVED_AGAIN);
+  if (resolution.wasConcurrent) throw new ChangedSince(WAS_CONCURRENT);
   const before = await stateBefore(keys, known);
   if (before === undefined) throw new UnknownResolution();
   const writes = await writesThatRestore(keys, replacedVersions(keys, name, known, before));

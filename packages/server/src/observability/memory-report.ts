@@ -3,7 +3,6 @@ import { memoryShares, type MemoryPlan, type MemoryShare, type RealMemory } from
 import { memoryUsage } from "../base/memory-usage.js";
 import type { LogStats } from "@kvorum/store";
 
-/** Nodes before 0.6.0 send nothing of {@link RealMemory}. */
 export interface MemoryReport extends Partial<RealMemory> {
   readonly budgetBytes: number;
   readonly shares: Readonly<Record<MemoryShare, { readonly usedBytes: number; readonly limitBytes: number }>>;
@@ -21,7 +20,7 @@ export interface StoreReport {
   readonly order: { readonly runs: number; readonly diskBytes: number; readonly losses: number };
 }
 
-/** What the status says of the node that answers. Nodes of 0.2.0 send neither, and LMDB has no `store`. */
+/** What the status says of the node that answers. LMDB has no `store`. */
 export interface OwnResources {
   readonly memory?: MemoryReport | undefined;
   readonly store?: StoreReport | undefined;

@@ -1,4 +1,4 @@
-/** The members that are short of memory, for the risk report (I1572). Members of earlier releases send no report. */
+/** The members that are short of memory, for the risk report (I1572). */
 import { z } from "zod";
 
 export const MEMORY_TOPIC = "memory";

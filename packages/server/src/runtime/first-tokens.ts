@@ -15,6 +15,7 @@ import {
   type TokenRecord,
 } from "@kvorum/core";
 import { ADMIN_TOKEN_FILE, writeSecret } from "../storage/data-folder/member-key.js";
+import { followRevocation } from "../storage/data-folder/restored-tokens.js";
 import { StorageError } from "./storage-error.js";
 
 export interface FirstTokensOptions {
@@ -50,6 +51,18 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
   const tokenName = `admin-${name}-${id.slice(0, 4)}`.slice(-NAME_CHARS_MAX);
   await add(options, text, { kind: "access", name: tokenName, rights, buckets: [], expiresAtMs: 0 });
   log("info", "an administrator's token is in a file that only you can read", { file: join(folder, ADMIN_TOKEN_FILE) });
+}
+
+/** At the first start after a restore, revokes the backup's tokens. Returns whether this is such a start. */
+export function revokeRestored(access: Access, folder: string, log: Log): Promise<boolean> {
+  return followRevocation(folder, async ({ createdBeforeMs, kept: ids }) => {
+    const tokens = access.tokens().filter(({ id, createdAtMs }) => createdAtMs <= createdBeforeMs && !ids.includes(id));
+    // Gossip may bring another node's revocation of the same token meanwhile.
+    for (const { id } of tokens)
+      await kept((done) => access.revokeOwn(id, (outcome) => done(outcome.ok || outcome.failure.code === "not-found")));
+    if (tokens.length > 0)
+      log("warn", "revoked the tokens of the backup", { tokens: tokens.map(({ name }) => name).join() });
+  });
 }
 
 function add(

@@ -1,6 +1,6 @@
 /** The work of `open`: runs a node inside the program's own process, alone or as a member of a cluster. */
 import type { ClientDefaults } from "@kvorum/client";
-import { checkOptions, keptAlive, warn, warnOfUnknown } from "@kvorum/client/internal";
+import { checkOptions, keptAlive, warn, refuseUnknown } from "@kvorum/client/internal";
 import type { Log } from "@kvorum/core";
 import { linkOrdersOf, type LinkOptions } from "../api/embedded/link-options.js";
 import { nodeOptionNames, openConfigOf, type NodeOptions, type OpenConfig } from "../config/open-options.js";
@@ -42,7 +42,7 @@ export async function openNode({
 }: OpenOptions): Promise<EmbeddedKvorum<boolean>> {
   // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
   checkOptions({ timeout, hedge, resolve });
-  warnOfUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log", "links"]);
+  refuseUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log", "links"]);
   const config = openConfigOf(options);
   const orders = linkOrdersOf(links, config.insecure);
   let onLinkEvent = (): void => {};

@@ -5,7 +5,7 @@
 import { createHmac, getRandomValues, randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { createPrimitives, mergeText, systemClock, wakeAfter } from "@kvorum/client/internal";
+import { createPrimitives, mergeText, schemaValidator, systemClock, wakeAfter } from "@kvorum/client/internal";
 import {
   adviceForCopy,
   Faults,
@@ -45,6 +45,7 @@ import { LinkTransport } from "../network/links/transport.js";
 import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
 import { addDiskMetrics, diskSpace } from "../observability/metrics/disk-metrics.js";
+import { addSubscriptionMetrics } from "../observability/metrics/subscription-metrics.js";
 import { addLinkMetrics } from "../observability/metrics/link-metrics.js";
 import { addMemoryMetrics } from "../observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../observability/metrics/node-metrics.js";
@@ -53,9 +54,9 @@ import { RequestMeter } from "../observability/metrics/request-meter.js";
 import { spanObserver } from "../observability/metrics/spans.js";
 import { watchUsage } from "../observability/metrics/usage.js";
 import { SlowRequests } from "../observability/traffic/slow-requests.js";
-import { FORMAT, FORMAT_FILE, FORMAT_OF_RELEASE_02 } from "../storage/data-folder/format-file.js";
+import { FORMAT_FILE, FORMAT_OF_RELEASE_02 } from "../storage/data-folder/format-file.js";
 import { openMigrated } from "../storage/migration/migrate-folder.js";
-import { refuseOldMembers, refuseOldSeeds } from "../storage/migration/old-members.js";
+import { refuseOldMembers, refuseOldSeeds } from "./old-members.js";
 import { loadEngine, readMeta, type OpenedStorage } from "../storage/open-storage.js";
 import { Catalog } from "../dynamodb/catalog/catalog.js";
 import { tableHooks } from "../dynamodb/catalog/hooks.js";
@@ -77,7 +78,7 @@ import { workerProgram } from "./workers/program.js";
 import { WebClients } from "../api/websocket/web-clients.js";
 import { createWorkers } from "./workers/worker.js";
 import { endProcessOnBrokenInvariant } from "./broken-invariant.js";
-import { requireTokens } from "./first-tokens.js";
+import { requireTokens, revokeRestored } from "./first-tokens.js";
 import { StorageError } from "./storage-error.js";
 import { watchBuild } from "./watch-build.js";
 import { watchDescriptors } from "./watch-descriptors.js";
@@ -99,9 +100,10 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const { name, tls, tlsOptional: isOptional } = config;
   const certificates =
     tls === undefined ? undefined : await Certificates.load({ folder: tls, name, isOptional, clock: systemClock, log });
-  const primitives = { ...(await createPrimitives()), mergeText };
+  const primitives = { ...(await createPrimitives()), mergeText, schemas: schemaValidator };
   const probing = { primitives, certificates, seeds: settingsOf(config, memory.limits).seeds };
-  if (!existsSync(join(config.data, FORMAT_FILE))) {
+  const isNew = !existsSync(join(config.data, FORMAT_FILE));
+  if (isNew) {
     await refuseOldSeeds(probing).catch((error: unknown) => {
       certificates?.close();
       throw error;
@@ -117,7 +119,7 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
   const folder = { ...opened, release };
   if (folder.warning !== undefined) log("warn", folder.warning);
   try {
-    if (folder.format < FORMAT && config.scratch === undefined)
+    if (!isNew && config.scratch === undefined)
       await refuseOldMembers(
         probing,
         await readMeta(config.engine, folder.storagePath, primitives).catch(asStorageError),
@@ -226,6 +228,7 @@ async function startOn(
   const tcp = new TcpNetwork(tcpOptions);
   const metrics = new NodeMetrics(() => (node as Node).stats(), true, stats);
   addLinkMetrics(metrics.registry, () => node?.links.list() ?? []);
+  addSubscriptionMetrics(metrics.registry, () => node?.subscriptions.own() ?? []);
   addDiskMetrics(metrics.registry, folder.path);
   if (config.listen !== undefined) addPeerMetrics(metrics.registry, () => tcp.stats, memory.limits.peerBytesMax);
   if (certificates !== undefined) addCertificateMetrics(metrics.registry, () => certificates.report.endsAt);
@@ -311,6 +314,7 @@ async function startOn(
     origins: {
       hosts: hostsOf(config),
       corsOrigins: config.corsOrigins,
+      allowsProxies: () => config.insecure || starter.access?.isRequired === true,
       isCertified: (host) => certificates?.isFor(host) === true,
     },
     limits: {
@@ -357,8 +361,9 @@ async function startOn(
     node = first.node;
     node.observeRequests(spanObserver(config.name, primitives));
     const access = starter.access as Access;
+    const isRestored = await revokeRestored(access, folder.path, log);
     // A cluster goes on asking for tokens without --auth.
-    if (config.auth || (config.newAdminToken && access.isRequired)) {
+    if (config.auth || ((config.newAdminToken || isRestored) && access.isRequired)) {
       const isFounder = node.membership.memberTable.members().length === 1;
       const { name, newAdminToken: isLost } = config;
       const joinToken = isFounder ? config.joinToken : undefined;

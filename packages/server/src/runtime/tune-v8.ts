@@ -32,8 +32,8 @@ export function tuneV8(budgetBytes: number): void {
 }
 
 /**
- * After an ordinary collection, Node.js 24 keeps the heap's empty pages for itself, up to 100 MiB of them. This kind of
- * collection returns them to the system. Node.js 20 returns them anyway, and takes these options for a minor collection.
+ * After an ordinary collection, V8 keeps the heap's empty pages for itself, up to 100 MiB of them. This kind of
+ * collection returns them to the system.
  */
 const RETURNING_PAGES = { type: "major", execution: "sync", flavor: "last-resort" } as const;
 

@@ -13,7 +13,7 @@ import { CommitThread } from "./commit-thread.js";
 import { ReadQueue } from "./read-queue.js";
 
 /** Without an error, Node.js passes null to the callback, and Deno undefined. */
-type Failure = Pick<NodeJS.ErrnoException, "code"> | null | undefined;
+type Failure = { readonly code?: string | undefined } | null | undefined;
 
 /**
  * `full` if there was no space: on the disk, within a quota or within the process's limit for file sizes. `failed` for

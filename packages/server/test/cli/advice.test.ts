@@ -126,16 +126,14 @@ test.each([
   expect((await kvorum("bucket", bucket, "--merge", text, "--json")).json).toEqual(expect.objectContaining({ merge }));
 });
 
-test.each([["plain"], ["register", "--consistent"]])(
-  "patch replaces no object of %s unasked",
-  async (bucket, ...kind) => {
-    await kvorum("bucket", bucket, ...kind);
-    await kvorum("put", bucket, "k", '{"title":"a"}');
-    const causes = { '\ufeff[{"op":"replace","path":"/title","value":"b"}]\r\n': "JSON Patch", "5": "a number" };
-    for (const [patch, cause] of Object.entries(causes))
-      expect(await kvorum("patch", bucket, "k", patch)).toMatchObject({ exit: 2, err: expect.stringContaining(cause) });
-    expect((await kvorum("get", bucket, "k")).out).toBe('{"title":"a"}');
-    expect((await kvorum("patch", bucket, "k", "[1]", "--type", "merge")).out).toBe("[1]\n");
-    expect((await kvorum("patch", bucket, "k", "[2]")).out).toBe("[2]\n");
-  },
-);
+test.each([["plain"], ["register", "--consistent"]])("patch replaces no object of %s", async (bucket, ...kind) => {
+  await kvorum("bucket", bucket, ...kind);
+  await kvorum("put", bucket, "k", '{"title":"a"}');
+  const causes = { '\ufeff[{"op":"replace","path":"/title","value":"b"}]\r\n': "JSON Patch", "5": "a number" };
+  for (const [patch, cause] of Object.entries(causes))
+    expect(await kvorum("patch", bucket, "k", patch)).toMatchObject({ exit: 2, err: expect.stringContaining(cause) });
+  expect((await kvorum("get", bucket, "k")).out).toBe('{"title":"a"}');
+  expect((await kvorum("patch", bucket, "k", "[1]", "--type", "merge")).exit).toBe(2);
+  await kvorum("put", bucket, "k", "[1]");
+  expect((await kvorum("patch", bucket, "k", "[2]")).out).toBe("[2]\n");
+});

@@ -385,7 +385,6 @@ describe("commands for the cluster", () => {
     const members = [
       { node: "n1", state: "reported", jobs },
       { node: "n2", state: "unreachable", jobs: [] },
-      { node: "n3", state: "unsupported", jobs: [] },
     ];
     fake.documents.set("/v1/cluster", cluster).set("/v1/jobs", { members });
     const { exit, out } = await kvorum(["status", "--jobs"]);
@@ -394,16 +393,9 @@ describe("commands for the cluster", () => {
     expect(out).toContain("1 job of n1 is idle");
     expect(out).not.toContain("scrub");
     expect(out).toMatch(/hinted handoff last failed at 1970-01-01 00:00:02\.000Z: "?n2 is down\\u001b/);
-    expect(out).toMatch(/n2 is not responding\n\nn3 does not report its jobs/);
+    expect(out).toMatch(/n2 is not responding/);
     expect(out).not.toContain("\u001b");
     expect((await kvorum(["status", "--jobs", "--json"])).json).toEqual({ ...cluster, jobs: members });
-  });
-
-  test("status --jobs says so if the node that it asks has no such route, as one of 0.3", async () => {
-    fake.documents.set("/v1/cluster", cluster).delete("/v1/jobs");
-    const { exit, out } = await kvorum(["status", "--jobs"]);
-    expect(exit).toBe(0);
-    expect(out).toContain("n1 does not report its jobs");
   });
 
   test("ring prints the owners of all partitions, or those of one key", async () => {

@@ -1,8 +1,5 @@
-/** The commands show and write documents, and print for scripts what release 0.2 printed. */
+/** The commands show and write documents, and print siblings for scripts. */
 import { afterAll, expect, test } from "vitest";
-import type { Cli } from "../../src/cli/cli.js";
-import { withDocuments } from "../../src/cli/documents.js";
-import { problemError } from "../../src/cli/exit.js";
 import { documentApi, SHOWN, TODO } from "../api/rest/document-api.js";
 import { CliProcess, runCli, type CliSetup } from "./run-cli.js";
 
@@ -58,12 +55,4 @@ test("watch shows documents", async () => {
   await expect.poll(() => watch.err, { timeout: 10_000 }).toContain("watching");
   await kvorum('patch watch k {"n":3} --document');
   expect((await watch.done).out).toBe(`put\t${LINE.replace(":2,", ":3,")}`);
-});
-
-test("a terminal gets siblings from a node that has no documents, unless the flag demands them", async () => {
-  const cli = { io: { stdout: { isTTY: true } } } as Cli;
-  const refusal = problemError({ type: "urn:kvorum:bad-parameter", title: "", status: 400, detail: "" }, 400);
-  const earlier = (form?: string) => (form === undefined ? Promise.resolve("siblings") : Promise.reject(refusal));
-  expect(await withDocuments(cli, {}, earlier)).toBe("siblings");
-  await expect(withDocuments(cli, { document: true }, earlier)).rejects.toBe(refusal);
 });

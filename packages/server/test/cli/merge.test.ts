@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { json, resolvers } from "@kvorum/client";
 import { limits } from "@kvorum/core";
 import { mergeCases, typedEntrance, type Entrance } from "../../../../test/support/merge-cases.js";
-import { Kvorum, stackOver } from "../../../client/src/kvorum.js";
+import { Kvorum, stackOver } from "../../../client/src/handles/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { NodeTransport } from "../../../client/src/transports/node-transport.js";
 import type { Envelope } from "../../src/cli/http/envelope.js";

@@ -40,7 +40,7 @@ describe("wrong usage", () => {
     [["get", "b"], "kvorum get: missing required argument 'key'; see kvorum get --help\n"],
     [
       ["get", "a", "b", "c"],
-      "kvorum get: too many arguments for 'get'. Expected 2 arguments but got 3; see kvorum get --help\n",
+      "kvorum get: too many arguments for 'get'. Expected 2 arguments but got 3: a, b, c; see kvorum get --help\n",
     ],
   ])("such as %j is refused with one line", async (args, line) => {
     expect(await runCli(args)).toMatchObject({ exit: 2, out: "", err: line });

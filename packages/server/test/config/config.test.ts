@@ -289,6 +289,14 @@ describe("a node that other machines can reach", () => {
     expect(refusal({ ...all, ...flags })).toContain(reason);
   });
 
+  test("I1771: --http-hosts needs --auth or --insecure, also on loopback", () => {
+    const proxied = { ...needed, "http-hosts": "db.example" };
+    expect(refusal(proxied)).toMatch(/--http-hosts.*--auth.*--insecure/);
+    expect(
+      [{ auth: true }, { insecure: true }].map((more) => isExposed(resolve({ ...proxied, ...more }).config)),
+    ).toEqual([false, true]);
+  });
+
   test("starts with tokens and TLS, or with --insecure", () => {
     expect(isExposed(resolve({ ...all, ...safe }).config)).toBe(false);
     expect(isExposed(resolve({ ...all, tls: "/certs/n1", "join-token": JOIN_TOKEN }).config)).toBe(false);

@@ -2,7 +2,7 @@
  * All decoders of bytes from the network, from a backup or from a data folder refuse invalid input quickly and with
  * their own error.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { allMessages, MalformedError, Reader, Writer } from "@kvorum/core";
 import { seal } from "../../../core/src/base/sealed.js";
@@ -77,9 +77,8 @@ function stateOf(value: string, instance: number): Uint8Array {
 const secret = new Uint8Array(16);
 const id = Buffer.from("b/k");
 const token = sealContext(primitives, secret, id, EMPTY_CONTEXT);
-const messages = Object.values<fc.Arbitrary<Message>>(messagesByKind).flatMap((kind) =>
-  fc.sample(kind, { numRuns: 3, seed: 1 }),
-);
+const kinds = Object.values<fc.Arbitrary<Message>>(messagesByKind);
+const messages = (await Promise.all(kinds.map((kind) => fc.sample(kind, { numRuns: 3, seed: 1 })))).flat();
 
 /**
  * The decoders of a data folder check a hash first. The backup of an attacker would have the right hash, so the inputs

@@ -83,7 +83,7 @@ it("memory that the allocator has kept is no shortage, and has room for buffers"
 });
 
 it.each([
-  [455, 140, 3],
+  [455, 140, 8],
   [455, 20, 0],
   [490, 200, 0],
 ])("with %i MiB in use, of which the allocator has kept %i, it admits %i requests at once", (totalMiB, kept, count) => {
@@ -91,6 +91,15 @@ it.each([
   node.reusableMiB = kept;
   later(500, totalMiB);
   expect(Array.from({ length: 20 }, () => gauge.admits(MIB)).filter(Boolean)).toHaveLength(count);
+});
+
+it("a node whose kept memory reaches into the room for its worker still admits a request", () => {
+  const { gauge, node, later } = gaugeAt(512);
+  Object.assign(node, { workersMiB: 0, reusableMiB: 230 });
+  later(500, 430);
+  expect(gauge.admits(MIB)).toBe(true);
+  later(500, 460);
+  expect(gauge.admits(MIB)).toBe(false);
 });
 
 it("shows a shortage for a minute after the last refusal", () => {

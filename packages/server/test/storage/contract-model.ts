@@ -1,6 +1,6 @@
 /** Every storage engine must behave like a plain map under random operations. */
 import { HASH_MAX, type IndexMarks, type StorageError } from "@kvorum/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { type Held, bytes, index, read, record, scan, scanMeta, settled } from "./asking.js";
@@ -8,7 +8,7 @@ import { type Held, bytes, index, read, record, scan, scanMeta, settled } from "
 export function equalsAMap(held: Held): void {
   it("equals a plain map under random batches, flushes and reopenings", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const model = new Map<string, string>();
         const facts = new Map<string, string>();
         // All random runs use the same storage, so each begins with the data of the one before.

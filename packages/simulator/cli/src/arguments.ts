@@ -24,6 +24,8 @@ export interface Arguments {
   readonly erring: boolean;
   /** In every run clients contend for the keys of a consistent bucket. */
   readonly contending: boolean;
+  /** In every run subscriptions follow the buckets. */
+  readonly subscribing: boolean;
   /** Every run is mainly about the order. */
   readonly ordering: boolean;
   /** What further clients write and retry in every run. */
@@ -63,12 +65,13 @@ export const USAGE = `Usage: npm run sim -- [options]
   --nodes N        found each cluster with this many members, 1 to ${NODES_MAX}, instead of a random number; from ${LARGE_NODES_MIN} on, some stay down
   --erring         in each run, one member sends invalid messages (otherwise in one of twelve)
   --contending     in each run, many clients use a consistent bucket, and few the available ones
+  --subscribing    in each run, workers that crash and stall keep copies of the buckets through subscriptions
   --ordering       in each run, clients use ordered buckets and indexes in a small cluster; half of the runs have the real log
   --retrying WHAT  in each run, clients retry late and all members restart: ${retriedKinds.join(", ")}
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
-  --applications   in each run, four or five of eleven applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
+  --applications   in each run, five or six of fourteen applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --offline        in each run, users edit a list in tabs that crash, with stores that fail, and through an outage of a week; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
@@ -101,6 +104,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     nodes: values.nodes === undefined ? undefined : nodeCount(values.nodes),
     erring: values.erring,
     contending: values.contending,
+    subscribing: values.subscribing,
     ordering: values.ordering,
     retrying: retriedIn(values),
     longOutages: values["long-outages"],
@@ -132,6 +136,7 @@ function worldIn(values: ReturnType<typeof parse>["values"]): OwnWorld | undefin
     "nodes",
     "erring",
     "contending",
+    "subscribing",
     "ordering",
     "retrying",
     "long-outages",
@@ -202,6 +207,7 @@ function parse(argv: readonly string[]) {
         plant: { type: "string" },
         nodes: { type: "string" },
         erring: { type: "boolean", default: false },
+        subscribing: { type: "boolean", default: false },
         contending: { type: "boolean", default: false },
         "long-outages": { type: "boolean", default: false },
         ordering: { type: "boolean", default: false },

@@ -185,10 +185,12 @@ function scriptOf(given: Arguments): Script {
   return drawScript(given.first, configOf(given));
 }
 
-function configOf({ nodes, erring, contending, ordering, retrying, longOutages, lull }: Arguments): Partial<RunConfig> {
+function configOf(given: Arguments): Partial<RunConfig> {
+  const { nodes, erring, contending, subscribing, ordering, retrying, longOutages, lull } = given;
   return {
     ...(nodes !== undefined && { nodes }),
     ...(contending && MUCH_CONTENTION),
+    ...(subscribing && { subscribers: 4, errs: false }),
     ...(ordering && { ordering }),
     ...(retrying && { retrying }),
     ...(erring && { errs: true }),
@@ -198,10 +200,11 @@ function configOf({ nodes, erring, contending, ordering, retrying, longOutages, 
 }
 
 function optionsOf(given: Arguments): string[] {
-  const { nodes, erring, contending, ordering, retrying, longOutages, lull, world, slow } = given;
+  const { nodes, erring, contending, subscribing, ordering, retrying, longOutages, lull, world, slow } = given;
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
+    subscribing && "--subscribing",
     ordering && "--ordering",
     retrying !== undefined && `--retrying ${retrying}`,
     erring && "--erring",

@@ -14,10 +14,11 @@ import { clientAt } from "./client.js";
 import { FINDS_COMPARED, runDeployment, STARTS_WHILE_SPLIT } from "./deployment/run.js";
 import { runEditors } from "./editors.js";
 import { applicationFaults, Faults } from "./faults.js";
+import { habitEvents, Habits, type Server } from "./habits.js";
 import { lookIntoHistory } from "./history.js";
 import { LAYOUTS, type Layout } from "./layouts.js";
 import { mayClose } from "./oracle/closing.js";
-import type { Evidence, Sight } from "./oracle/evidence.js";
+import { DISCARDED, type Evidence, type Sight } from "./oracle/evidence.js";
 import { EXPIRY_SLACK_MS, judgeDocument, type Verdict } from "./oracle/oracle.js";
 import { applicationsOf } from "./programs/all.js";
 import type { Application } from "./programs/application.js";
@@ -34,6 +35,7 @@ const THREE_SITES = "runs on three sites";
 /** What a batch of runs must have met, as faults or as rare paths. */
 export const applicationEvents: readonly string[] = [
   ...applicationFaults,
+  ...habitEvents,
   TRACES_CHECKED,
   MOVES_CHECKED,
   QUESTIONS_OPEN,
@@ -126,11 +128,12 @@ class ApplicationsRun {
     this.#applications = applicationsOf(seed, rng);
     this.documents = this.#applications.flatMap((application) =>
       application.keys.map((key) => {
-        const { bucket, settings, showsInsertions } = application;
+        const { bucket, settings } = application;
         const evidence = {
           name: `${bucket}/${key}`,
           bucketTtlMs: (settings.ttl ?? Infinity) * 1_000,
-          showsInsertions,
+          showsInsertions: application.showsInsertions,
+          forgetsReads: this.#hasServers(application),
           cuts: this.#faults.cuts,
           writes: [],
           sights: [],
@@ -170,7 +173,12 @@ class ApplicationsRun {
     const endMs = world.timeline.nowMs + ACTIVE_MS;
     await Promise.all([
       ...this.#faults.routines(ACTIVE_MS).map((routine) => played(world, routine)),
-      ...this.#applications.flatMap((each) => Array.from({ length: USERS }, (_, at) => this.#work(each, at, endMs))),
+      ...this.#applications.flatMap((application) => {
+        const sides = Array.from({ length: Math.max(2, world.sites.length) }, (_, side) => side);
+        const servers = sides.map((side) => this.#server(application, `${application.bucket}-server-${side}`, side));
+        const shared = this.#hasServers(application) ? servers : [];
+        return Array.from({ length: USERS }, (_, at) => this.#work(application, at, shared, endMs));
+      }),
     ]);
     healSites(world);
     await this.#rest();
@@ -200,12 +208,27 @@ class ApplicationsRun {
     }
   }
 
-  async #work(application: Application<unknown>, at: number, endMs: number): Promise<void> {
-    const user = this.#user(application, `${application.bucket}-${at + 1}`, at % Math.max(2, this.world.sites.length));
-    const rng = this.#rng.fork(user.name);
+  async #work(
+    application: Application<unknown>,
+    at: number,
+    servers: readonly Server<unknown>[],
+    endMs: number,
+  ): Promise<void> {
+    const { sites, ledger } = this.world;
+    const name = `${application.bucket}-${at + 1}`;
+    const side = at % Math.max(2, sites.length);
+    const rng = this.#rng.fork(name);
+    // A context is valid only at the site that has issued it.
+    const atSite = servers.filter((server) => sites.length === 1 || server.side === side);
+    const user = this.#user(
+      application,
+      name,
+      side,
+      new Habits(rng.fork("habits"), atSite, (event) => ledger.mark(event)),
+    );
     for (;;) {
       await user.think(2 * rng.float() * application.pauseMs);
-      if (this.world.timeline.nowMs > endMs) return;
+      if (this.world.timeline.nowMs > endMs) return user.leave();
       await application.visit(user, rng.pick(application.keys), rng);
     }
   }
@@ -239,21 +262,32 @@ class ApplicationsRun {
     for (const site of sites)
       lookIntoHistory(site, application.bucket, key, (value) => {
         for (const trace of application.tracesIn(value)) evidence.history.add(trace);
+        evidence.history.add(DISCARDED);
       });
   }
 
-  #user(application: Application<unknown>, name: string, side: number): User<unknown> {
-    const { sites, timeline, ledger, options } = this.world;
+  #hasServers({ bucket }: Application<unknown>): boolean {
+    return this.#rng.fork(`${bucket}/servers`).chance(0.5);
+  }
+
+  #server({ bucket, initial }: Application<unknown>, name: string, side: number): Server<unknown> {
+    const { sites } = this.world;
     const site = sites[side % sites.length] as Site;
     const knowsRing = this.#rng.fork(`${name}/client`).chance(0.6);
     const client = clientAt({ name, site, knowsRing, reach: () => this.#faults.reach(site, side) });
+    const documents = client.documents<unknown>(bucket, { initial, r: this.#quorum, w: this.#quorum });
+    return { side, documents, contextsMet: new Set() };
+  }
+
+  #user(application: Application<unknown>, name: string, side: number, habits?: Habits<unknown>): User<unknown> {
+    const { sites, timeline, ledger, options } = this.world;
     const watched = (key: string): Watched =>
       this.documents.find((each) => each.application === application && each.key === key) as Watched;
     return new User({
+      ...this.#server(application, name, side),
       name,
-      side,
+      habits,
       timeline,
-      documents: client.documents(application.bucket, { r: this.#quorum, w: this.#quorum }),
       tracesIn: application.tracesIn,
       alikeIn: application.alikeIn,
       evidenceOf: (key) => watched(key).evidence,
@@ -261,7 +295,8 @@ class ApplicationsRun {
         if (siblings > SIBLINGS_MAX)
           ledger.report("siblings-stay-few", `${watched(key).evidence.name} has ${siblings} after a put of ${name}`);
         // The history is bounded, and a member that leaves takes its part along. So it is read just after it may have grown.
-        if (mayClose(write) && write.opened?.questions.length !== 0) this.#lookIntoHistory(watched(key), [site]);
+        if (mayClose(write) && write.opened?.questions.length !== 0)
+          this.#lookIntoHistory(watched(key), [sites[side % sites.length] as Site]);
       },
       refused: (what) => ledger.report("no-ordinary-call-is-refused", what),
       tell: options.story && ((text) => this.world.tell(text)),

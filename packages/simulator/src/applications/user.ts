@@ -2,14 +2,15 @@
 import { KvorumError, type Document, type Documents, type Operations } from "@kvorum/client";
 import type { Timeline } from "../world/timeline.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
-import { sightText, without, writeText, type Evidence, type Sight, type Write } from "./oracle/evidence.js";
+import { CONTEXT_USED, handOver, type Delivery, type Found, type Habits, type Server } from "./habits.js";
+import { beyond, sightText, without, writeText, type Evidence, type Sight, type Write } from "./oracle/evidence.js";
 import type { Trace } from "./oracle/traces.js";
 import { sleep } from "./virtual-time.js";
 
-export interface Desk<T> {
+export interface Desk<T> extends Server<T> {
   readonly name: string;
-  readonly side: number;
-  readonly documents: Documents<T>;
+  /** Without these, the user sends each save once, through their own client. */
+  readonly habits?: Habits<T> | undefined;
   readonly timeline: Timeline;
   readonly tracesIn: (value: unknown) => Trace[];
   readonly alikeIn: ((value: T) => string[]) | undefined;
@@ -25,8 +26,8 @@ export interface Desk<T> {
 export interface Opened<T> {
   readonly key: string;
   readonly value: T;
-  /** Null if the key had no document. */
-  readonly context: string | null;
+  /** What the read or the last save has returned. Undefined if the key had no document. */
+  readonly found: Found<T> | undefined;
 }
 
 /** Seconds, as in the client's calls. */
@@ -38,7 +39,13 @@ interface Lifetime {
 type Change = Pick<Write, "saw" | "left" | "adds" | "addsAlike" | "removes">;
 
 /** A write as far as it is known before its answer. */
-type Intent = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs">;
+type Intent = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs"> & Partial<Pick<Write, "sides">>;
+
+/** How a call has ended. */
+interface Ending<R> {
+  readonly outcome: Write["outcome"];
+  readonly result?: R | undefined;
+}
 
 export const FAULTS = ["timeout", "unreachable", "quorum-not-met", "stopping", "not-owner", "overloaded", "clock-skew"];
 const NOTHING: Change = { saw: [], left: [], adds: [], addsAlike: [], removes: [] };
@@ -47,6 +54,9 @@ const GIVEN_UP = new Error("the user has nothing to change");
 export class User<T> {
   readonly #desk: Desk<T>;
   readonly #openedAt = new WeakMap<Opened<T>, Sight>();
+  /** How many different saves each form has had. Of two, either may be the one that is refused. */
+  readonly #saves = new WeakMap<Opened<T>, number>();
+  readonly #lateRepeats: Promise<void>[] = [];
 
   constructor(desk: Desk<T>) {
     this.#desk = desk;
@@ -60,14 +70,25 @@ export class User<T> {
     return sleep(this.#desk.timeline, forMs);
   }
 
+  reusesContext(): boolean {
+    return this.#desk.habits?.reusesContext() ?? false;
+  }
+
+  /** Resolves when no repeat of a save is on its way. */
+  async leave(): Promise<void> {
+    await Promise.all(this.#lateRepeats);
+  }
+
   /** Undefined if the call has failed, or if there is neither a document nor a `blank` one to start from. */
   async get(key: string, blank?: T): Promise<Opened<T> | undefined> {
     const startMs = this.#desk.timeline.nowMs;
     try {
-      const found = await this.#desk.documents.get(key);
+      const { documents, contextsMet } = this.#desk.habits?.serverFor(this.#desk) ?? this.#desk;
+      const found = await documents.get(key);
+      if (found !== undefined) contextsMet.add(found.context);
       const sight = this.#note(key, found, startMs);
       const value = found?.value ?? blank;
-      return value === undefined ? undefined : this.#open({ key, value, context: found?.context ?? null }, sight);
+      return value === undefined ? undefined : this.#open({ key, value, found }, sight);
     } catch (error) {
       return void this.#outcomeOf(error, key, "get");
     }
@@ -81,11 +102,38 @@ export class User<T> {
 
   /** A put with the context. Returns the document for the next save, or undefined if the call has failed. */
   async save(from: Opened<T>, value: T, { ttl }: Lifetime = {}): Promise<Opened<T> | undefined> {
-    const { key, context } = from;
+    const { key, found } = from;
+    const desk = this.#desk;
+    const delivery = desk.habits?.deliveryOf(found, desk) ?? { origin: { context: found?.context }, through: desk };
+    const { origin, through, repeat } = delivery;
+    const call = callText(delivery, desk, this.#saves.has(from));
+    this.#saves.set(from, (this.#saves.get(from) ?? 0) + 1);
+    const isUsed = (): boolean => this.#saves.get(from) !== 1;
+    const send = async (server: Server<T>): Promise<Ending<Found<T>>> => {
+      if (found !== undefined && server.side === desk.side) handOver(found, server);
+      const ending = await this.#attempt(key, call, () => server.documents.put(key, value, { ...origin, ttl }), isUsed);
+      if (ending.result !== undefined) server.contextsMet.add(ending.result.context);
+      // A repeat may reach the other side of a network partition, but its response does not reach the user from there.
+      return server.side === desk.side ? ending : { outcome: ending.outcome };
+    };
     const opened = this.#openedAt.get(from) as Sight;
-    const intent = { kind: "edit", call: "put", opened, ...this.#change(from.value, value), ttlMs: msOf(ttl) } as const;
-    const done = await this.#write(key, intent, (documents) => documents.put(key, value, { context, ttl }));
-    return done && this.#open({ key, value, context: done.context }, opened);
+    const sides = [through.side, (repeat?.through ?? through).side];
+    const intent = { kind: "edit", call, sides, opened, ...this.#change(from.value, value), ttlMs: msOf(ttl) } as const;
+    const startMs = desk.timeline.nowMs;
+
+    const first = send(through);
+    const second =
+      repeat &&
+      (repeat.afterMs === undefined
+        ? send(repeat.through)
+        : first.then(() => this.think(repeat.afterMs ?? 0)).then(() => send(repeat.through)));
+    // A user who has been told that the form is saved works on, while a proxy still holds the repeat.
+    const isLate = repeat?.afterMs !== undefined && (await first).outcome === "acknowledged";
+    const ending = second === undefined || isLate ? await first : eitherOf(await first, await second);
+    const write = this.#record(key, intent, startMs, ending);
+    if (isLate)
+      this.#lateRepeats.push(Promise.resolve(second).then(() => void (write.repeatedMs = desk.timeline.nowMs)));
+    return ending.result && this.#open({ key, value, found: ending.result }, opened);
   }
 
   /** A put without a context, of a new document or over `seen`. */
@@ -118,10 +166,10 @@ export class User<T> {
   }
 
   async delete(from: Opened<T>): Promise<void> {
-    const { key, context } = from;
+    const { key, found } = from;
     const opened = this.#openedAt.get(from);
     const intent = { kind: "delete", call: "delete", opened, ...this.#change(from.value, undefined) } as const;
-    await this.#write(key, intent, (documents) => documents.delete(key, { context: context ?? undefined }));
+    await this.#write(key, intent, (documents) => documents.delete(key, { context: found?.context }));
   }
 
   #open(opened: Opened<T>, sight: Sight): Opened<T> {
@@ -132,8 +180,7 @@ export class User<T> {
   #change(before: T | undefined, after: T | undefined): Change {
     const saw = this.#desk.tracesIn(before);
     const left = this.#desk.tracesIn(after);
-    // Users only append elements that look alike.
-    const addsAlike = this.#alikeIn(after).slice(this.#alikeIn(before).length);
+    const addsAlike = beyond(this.#alikeIn(after), this.#alikeIn(before));
     return { saw, left, adds: without(left, saw), addsAlike, removes: without(saw, left) };
   }
 
@@ -141,30 +188,47 @@ export class User<T> {
     return value === undefined ? [] : (this.#desk.alikeIn?.(value) ?? []);
   }
 
-  async #write<R extends Document<T> | { readonly siblings: number } | undefined>(
+  async #write(
     key: string,
     intent: Intent,
-    call: (documents: Documents<T>) => Promise<R>,
-  ): Promise<R | undefined> {
-    const { name: user, side, documents, timeline, evidenceOf, wrote, tell } = this.#desk;
+    call: (documents: Documents<T>) => Promise<Found<T> | undefined>,
+  ): Promise<void> {
+    const { documents, timeline } = this.#desk;
     const startMs = timeline.nowMs;
-    let outcome: Write["outcome"] = "acknowledged";
-    const result = await call(documents).catch((error) => void (outcome = this.#outcomeOf(error, key, intent.call)));
-    const write = { ...intent, user, side, startMs, endMs: timeline.nowMs, outcome };
+    this.#record(key, intent, startMs, await this.#attempt(key, intent.call, () => call(documents)));
+  }
+
+  async #attempt<R>(
+    key: string,
+    name: string,
+    call: () => Promise<R>,
+    isContextUsed = () => false,
+  ): Promise<Ending<R>> {
+    try {
+      return { outcome: "acknowledged", result: await call() };
+    } catch (error) {
+      return { outcome: this.#outcomeOf(error, key, name, isContextUsed()) };
+    }
+  }
+
+  #record(key: string, intent: Intent, startMs: number, { outcome, result }: Ending<Found<T> | undefined>): Write {
+    const { name: user, side, timeline, evidenceOf, wrote, tell } = this.#desk;
+    const write = { sides: [side], ...intent, user, startMs, endMs: timeline.nowMs, outcome };
     evidenceOf(key).writes.push(write);
     tell?.(`${evidenceOf(key).name}: ${writeText(write)}`);
     if (result !== undefined && "value" in result) this.#note(key, result, startMs);
     wrote(key, write, result !== undefined && "siblings" in result ? result.siblings : 0);
-    return result;
+    return write;
   }
 
-  #outcomeOf(error: unknown, key: string, call: string): Write["outcome"] {
+  #outcomeOf(error: unknown, key: string, call: string, isContextUsed = false): Write["outcome"] {
     if (error === GIVEN_UP) return "refused";
     if (!(error instanceof KvorumError)) throw error;
     const what = `${this.#desk.evidenceOf(key).name}: ${this.name}'s ${call} fails with ${error.code}: ${error.message}`;
     this.#desk.tell?.(what);
+    if (isContextUsed && error.code === "context-used") this.#desk.habits?.mark(CONTEXT_USED);
     // A write may find that its document was deleted or has expired.
-    if (!FAULTS.includes(error.code) && error.code !== "not-found") this.#desk.refused(what);
+    else if (!FAULTS.includes(error.code) && error.code !== "not-found") this.#desk.refused(what);
     return error.effect === "none" ? "refused" : "unknown";
   }
 
@@ -190,6 +254,20 @@ export class User<T> {
     tell?.(`${evidenceOf(key).name}: ${sightText(sight)}`);
     return sight;
   }
+}
+
+/** The ending of a save that was sent twice. */
+function eitherOf<R>(one: Ending<R>, other: Ending<R>): Ending<R> {
+  const { outcome } = other.outcome === "acknowledged" || one.outcome === "refused" ? other : one;
+  return { outcome, result: other.result ?? one.result };
+}
+
+function callText<T>({ origin, through, repeat }: Delivery<T>, own: Server<T>, isUsed: boolean): string {
+  const where = (server: Server<T>): string => (server === own ? "" : ` through the server of side ${server.side}`);
+  const when = repeat?.afterMs === undefined ? "at once" : `after ${repeat.afterMs} ms`;
+  const again = repeat === undefined ? "" : `, sent again ${when}${where(repeat.through)}`;
+  const [[option, value]] = Object.entries(origin) as [[string, unknown]];
+  return `put with ${isUsed ? "a used " : ""}${option}${value ? "" : ` ${String(value)}`}${where(through)}${again}`;
 }
 
 function msOf(ttl: number | undefined): number | undefined {

@@ -33,6 +33,8 @@ interface Counted {
   /** When the key's values expire. */
   readonly expiries: readonly number[];
   readonly hasRacedDelete: boolean;
+  /** Reads then show one version, so the key is no conflict (I1758). */
+  readonly keepsLastWrite: boolean;
 }
 
 export function counts(bench: Bench): Checker {
@@ -74,6 +76,7 @@ function problemsOf(bench: Bench, name: string): Problem[] {
     const countAt = (nowMs: number): number =>
       keys.filter((key) => {
         const values = key?.expiries.filter((atMs) => atMs > EPOCH_MS + nowMs).length ?? 0;
+        if (figure === "conflicts" && key?.keepsLastWrite === true) return false;
         return values >= (key?.hasRacedDelete === true ? 1 : valuesMin);
       }).length;
     const fits = (marginMs: number, more = 0): boolean =>
@@ -102,6 +105,7 @@ function keysOn({ world }: Bench, node: Node): (Counted | undefined)[] {
       return {
         expiries: values.filter((value) => value !== undefined).map(({ expiresAtMs = Infinity }) => expiresAtMs),
         hasRacedDelete: state !== undefined && racedAmong(versionsOf(state)).length > 0,
+        keepsLastWrite: node.bucketConfig(names.of(key.id)).conflicts === "lww",
       };
     });
 }

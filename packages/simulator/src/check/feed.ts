@@ -55,7 +55,7 @@ export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
   watcher.leave();
   world.until(() => watcher.isIdle, CATCH_UP_MS);
   if (watcher.seen.size > 0) taken.mark("a watcher's changes were judged");
-  if (!mustEqualReads(stage, watcher)) stage.skip("watcher-without-repair");
+  if (!mustEqualReads(stage, watcher.scope.bucket)) stage.skip("watcher-without-repair");
   const since = `${watcher.name}, ready since ${watcher.sinceMs.toFixed(1)} ms`;
   for (const [key, problem] of problems) {
     if (problem === "unreadable") stage.skip("unreadable-record");
@@ -69,8 +69,8 @@ export function judgeFeed(stage: FeedStage, watcher: Watcher): void {
 }
 
 /** Without all healers, a member may keep a write that the watcher was shown and that reads of the owners are not. */
-function mustEqualReads({ healers }: FeedStage, { scope }: Watcher): boolean {
-  return scope.bucket === REGISTERS || healerNames.every((name) => healers[name]);
+export function mustEqualReads({ healers }: FeedStage, bucket: string): boolean {
+  return bucket === REGISTERS || healerNames.every((name) => healers[name]);
 }
 
 /** By key. `before`: only these keys are read again. */
@@ -80,7 +80,7 @@ function problemsOf(
   before: readonly string[] | undefined,
 ): Map<string, Problem | "unreadable"> {
   const problems = new Map<string, Problem | "unreadable">(unreported(stage, watcher));
-  if (!mustEqualReads(stage, watcher)) return problems;
+  if (!mustEqualReads(stage, watcher.scope.bucket)) return problems;
   for (const key of [...watcher.seen.keys()]) {
     if (before?.includes(key) === false) continue;
     const read = readAtEnd(stage, watcher.scope.bucket, key);
@@ -111,7 +111,7 @@ function unreported({ all, calls }: FeedStage, watcher: Watcher): [string, Probl
 }
 
 /** Undefined if an owner cannot tell, as when its record is damaged for good. */
-function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undefined {
+export function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undefined {
   const { world } = all;
   const r = bucket === REGISTERS ? undefined : "all";
   const command: GetCommand = { kind: "get", id: world.keyOf(bucket, key).id, r, sloppy: false, local: false, hops: 0 };
@@ -127,7 +127,7 @@ function readAtEnd({ all }: FeedStage, bucket: string, key: string): Got | undef
   return read ?? undefined;
 }
 
-function differenceOf({ all }: FeedStage, seen: Got, read: Got): Problem | undefined {
+export function differenceOf({ all }: FeedStage, seen: Got, read: Got): Problem | undefined {
   const [shown, there] = [seen, read].map(({ body, version }) =>
     live(all.lens.state(body), 0).map(({ value, expiresAtMs }) => ({
       name: version ?? tagOf(all.world.primitives, value),

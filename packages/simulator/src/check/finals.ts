@@ -1,5 +1,5 @@
 /** Reads what each owner of each key holds at the end of a run. Each is asked separately, because a quorum would hide a wrong replica. */
-import { equalBytes, formatDot, operationsOf } from "@kvorum/core";
+import { equalBytes, formatDot, isRegisterBody, operationsOf } from "@kvorum/core";
 import type { GetCommand, KeyState, Message, Sibling } from "@kvorum/core";
 import type { Operation, Returned } from "../history.js";
 import type { Lens } from "../lens.js";
@@ -91,7 +91,7 @@ class FinalRead {
     const { bucket, key, lww } = this.#first;
     const { name, operations } = this.question;
     const holdings = new Map([...this.#holdings].sort(([a], [b]) => (a < b ? -1 : 1)));
-    return { name, bucket, key, lww, operations, holdings, union: unionOf([...holdings.values()]) };
+    return { name, bucket, key, lww, operations, holdings, union: unionOf(this.lens, [...holdings.values()]) };
   }
 
   get #first(): Operation {
@@ -117,7 +117,7 @@ function holdingOf(lens: Lens, name: string, body: Uint8Array, stored: Uint8Arra
  * The versions that remain if all states are merged: those that no owner has seen without still having them. This does
  * not use core's own merge, so that it can find its mistakes.
  */
-function unionOf(holdings: readonly Holding[]): readonly Returned[] {
+function unionOf(lens: Lens, holdings: readonly Holding[]): readonly Returned[] {
   const byName = new Map<string, Returned>();
   for (const { state, versions } of holdings) {
     for (const sibling of state.siblings) {
@@ -125,9 +125,10 @@ function unionOf(holdings: readonly Holding[]): readonly Returned[] {
       const name = formatDot(dot);
       const version = versions.find((each) => each.dot === name);
       const isReplaced = holdings.some(
-        ({ state: other }) =>
+        ({ state: other, stored }) =>
           (other.vector.covers(dot) && !other.siblings.some((each) => formatDot(each.dot) === name)) ||
-          isReplacedTwin(other, sibling),
+          // Only the stored state has the receipts of replaced writes.
+          isReplacedTwin(stored === undefined || isRegisterBody(stored) ? other : lens.state(stored), sibling),
       );
       if (version !== undefined && !isReplaced) byName.set(`${name} ${version.tag}`, version);
     }

@@ -56,6 +56,8 @@ export interface RunConfig extends WorldShape {
   readonly skewMsMax?: number;
   /** How many clients watch keys meanwhile (workload/watchers.ts). */
   readonly watchers?: number;
+  /** How many subscriptions follow the buckets meanwhile (workload/subscribers.ts). */
+  readonly subscribers?: number;
   /** One member sends invalid messages to the others (run/erring.ts). */
   readonly errs?: boolean;
   /** Members are down or cut off for up to half a minute (run/long-outages.ts). */

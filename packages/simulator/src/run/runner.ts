@@ -10,6 +10,7 @@ import { judgeFeed } from "../check/feed.js";
 import { Judge } from "../check/judge.js";
 import { demandReapingProgress, demandRingProgress } from "../check/progress.js";
 import { awaitNoStatesInFlight } from "../check/quiet.js";
+import { asRead, judgeSubscriber } from "../check/subscriptions.js";
 import { continuations, Retriers } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
 import type { Stage } from "../retrying/stage.js";
@@ -20,6 +21,7 @@ import { Callers } from "../workload/consistent/callers.js";
 import { Contenders } from "../workload/consistent/contenders.js";
 import { Editors } from "../workload/editors.js";
 import { listThroughLatecomers } from "../workload/lister.js";
+import { startSubscribers, type Subscriber } from "../workload/subscribers.js";
 import type { Watcher } from "../workload/watcher.js";
 import { startWatchers } from "../workload/watchers.js";
 import { Collections } from "../workload/ordered/collections.js";
@@ -83,6 +85,7 @@ class Run {
   readonly #isFounded: boolean;
   readonly #erring: ErringMember | undefined;
   #watchers: readonly Watcher[] = [];
+  #subscribers: readonly Subscriber[] = [];
 
   constructor(
     readonly script: Script,
@@ -170,6 +173,7 @@ class Run {
     const watched = this.script.config.contention === undefined ? buckets : [REGISTERS, ...buckets];
     if (errs !== true)
       this.#watchers = startWatchers(this.clients, this.script.config.watchers ?? 0, watched, activeMs);
+    if (errs !== true) this.#subscribe(watched);
     const isOver = (): boolean =>
       this.clients.finished &&
       this.#editors.finished &&
@@ -180,6 +184,15 @@ class Run {
       this.violations.report("clients-end", "a client still waits for something that must have answered or timed out");
     }
     stopListing();
+  }
+
+  #subscribe(buckets: readonly string[]): void {
+    const { subscribers = 0, activeMs } = this.script.config;
+    const { callers } = this.#contenders;
+    this.#subscribers = startSubscribers(this.clients, subscribers, buckets, activeMs);
+    for (const subscriber of this.#subscribers.filter(({ bucket }) => bucket === REGISTERS))
+      subscriber.onDelivery = (delivery) =>
+        callers.witness(asRead(this.clients.lens, `${subscriber.name}/${callers.calls.length}`, delivery));
   }
 
   /** Consensus trusts every member, so there is none beside one that errs. */
@@ -207,6 +220,7 @@ class Run {
     this.injector.stop();
     this.#erring?.stop();
     this.#administrators?.stop();
+    for (const subscriber of this.#subscribers) subscriber.isHarsh = false;
     world.healAll();
     if (world.roster.absent.size > 0) this.#goOnWithoutAbsent();
     for (const name of world.standing) world.start(name);
@@ -239,6 +253,7 @@ class Run {
     const { calls } = this.#contenders.callers;
     const stage = { all: this.clients, calls, healers: this.script.config.healers, report, skip };
     for (const watcher of this.#watchers) judgeFeed(stage, watcher);
+    for (const subscriber of this.#subscribers) judgeSubscriber(stage, subscriber);
     world.run(this.#erring === undefined ? QUIET_MS : SPOILED_QUIET_MS);
     // A repair that a fault swallowed counts as in flight until its sender gives it up.
     awaitNoStatesInFlight(world, GIVEN_UP_MS);

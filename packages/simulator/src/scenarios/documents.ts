@@ -53,16 +53,7 @@ export function send(
     ttlSeconds,
   } as const;
   const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, json, command, attempt) });
-  return reply?.kind === "put-done" ? reply.declined : reply?.kind === "failed" ? reply.failure.code : "no answer";
-}
-
-const REMEMBERED = { action: "update", isRemembered: true } as const;
-
-/** Writes the document at its first owner. */
-function remembered(scene: Scene): { owners: [string, string, string]; last: Got } {
-  const owners = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
-  write(scene, owners[0], "update", { n: 0 }, read(scene, owners[0]));
-  return { owners, last: read(scene, owners[0]) };
+  return reply?.kind === "put-done" ? undefined : reply?.kind === "failed" ? reply.failure.code : "no answer";
 }
 
 export const documents: readonly Scenario[] = [
@@ -86,40 +77,6 @@ export const documents: readonly Scenario[] = [
       scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
       write(scene, other, "update", { b: 1 }, first);
       if (write(scene, other, "update", { a: 1 }, first, 2))
-        scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
-    },
-  },
-  {
-    name: "an update from a remembered value whose refusal was lost runs again, although its owner is dead",
-    play: (scene) => {
-      const {
-        owners: [owner, other],
-        last,
-      } = remembered(scene);
-      write(scene, owner, "update", { n: 1, by: "another" }, last);
-      read(scene, owner);
-      send(scene, owner, REMEMBERED, { n: 1 }, last);
-      scene.world.crash(owner, "power");
-      const said = send(scene, other, REMEMBERED, { n: 1 }, last, 2);
-      if (said !== "stale")
-        scene.report("updates-rebase", `an update that had missed an earlier one was told ${said ?? "done"}`);
-    },
-  },
-  {
-    name: "an update from a remembered value that only a dead owner has taken does not run again",
-    play: (scene) => {
-      const {
-        owners: [owner, other, third],
-        last,
-      } = remembered(scene);
-      for (const node of [other, third]) scene.world.crash(node, "kill");
-      if (send(scene, owner, { ...REMEMBERED, r: "one" }, { a: 1 }, last) !== undefined)
-        throw new WaitedInVain("the owner has not taken the update");
-      scene.world.crash(owner, "power");
-      for (const node of [other, third]) scene.world.start(node);
-      scene.until("the others are up", () => [other, third].every((node) => scene.seesDown(node, owner)));
-      write(scene, other, "update", { b: 1 }, last);
-      if (send(scene, other, REMEMBERED, { a: 1 }, last, 2) === "stale")
         scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
     },
   },

@@ -1,5 +1,5 @@
 /** Scenarios of updates over HTTP, whose callers repeat a request without counting their attempts (decision 106). */
-import { encodeHttpEdit, operationTag } from "@kvorum/core";
+import { operationTag } from "@kvorum/core";
 import type { Got, PutCommand } from "@kvorum/core";
 import { PATCHED } from "../world/world.js";
 import { ask, bytesOf, read } from "./documents.js";
@@ -14,7 +14,7 @@ function updateOf({ world }: Scene, by: string, from: Got): PutCommand {
     value: bytesOf(JSON.stringify({ [by]: 1 })),
     contentType: "application/json",
     context: from.context,
-    document: { action: "update", read: encodeHttpEdit({ base: undefined, attempt: "unknown" }) },
+    document: { action: "update", attempt: "unknown" },
     w: undefined,
     sloppy: false,
     ifAbsent: false,

@@ -1,6 +1,7 @@
 /** The checks of `--slow`, by their names for `--check`. */
 import type { RunSummary } from "../run/result.js";
-import { runCounter } from "./counter.js";
+import { runCounter, runRestarts, runTurns } from "./counter.js";
+import { runHang } from "./hang.js";
 import { runIdle } from "./idle.js";
 import { runLatency } from "./latency.js";
 import { runOverload } from "./overload.js";
@@ -10,6 +11,9 @@ import type { SlowOptions } from "./stage.js";
 export const slowChecks = {
   latency: runLatency,
   counter: runCounter,
+  turns: runTurns,
+  restarts: runRestarts,
+  hang: runHang,
   overload: runOverload,
   idle: runIdle,
   spread: runSpread,

@@ -50,9 +50,6 @@ function writesIn(message: Message): string[] {
   switch (message.kind) {
     case "put":
       return message.operation === undefined ? [] : [message.operation.id.join()];
-    case "limited-put":
-    case "aliased-put":
-      return writesIn(message.put);
     case "client-puts":
       return message.entries.map(({ operationId }) => operationId.join());
     case "transact":

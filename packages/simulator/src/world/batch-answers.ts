@@ -19,7 +19,6 @@ export function reporting(
 ): Link {
   return {
     hello: link.hello,
-    protocol: link.protocol,
     hangup: link.hangup,
     reply: (requestId, reply) => {
       link.reply(requestId, reply);

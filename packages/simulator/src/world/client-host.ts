@@ -9,6 +9,7 @@ type Done = (reply: Message | undefined) => void;
 
 interface Pending {
   readonly to: string;
+  readonly request: Envelope;
   readonly done: Done;
   readonly cancel: () => void;
 }
@@ -44,13 +45,21 @@ export class ClientHost {
   request(to: string, message: Message, timeoutMs: number, done: Done): void {
     const requestId = ++this.#lastId;
     const cancel = this.#process.clock.after(timeoutMs, () => this.#end(requestId, undefined));
-    this.#pending.set(requestId, { to, done, cancel });
-    const result = this.#endpoint.send(to, { requestId, deadlineMs: timeoutMs, message });
-    if (result !== "taken") this.#end(requestId, unreached(to));
+    const pending = { to, request: { requestId, deadlineMs: timeoutMs, message }, done, cancel };
+    this.#pending.set(requestId, pending);
+    this.#send(pending);
   }
 
-  #answered(envelope: Envelope): void {
-    this.#end(envelope.requestId, envelope.message);
+  #send({ to, request }: Pending): void {
+    if (this.#endpoint.send(to, request) !== "taken") this.#end(request.requestId, unreached(to));
+  }
+
+  #answered({ requestId, message }: Envelope): void {
+    const pending = this.#pending.get(requestId);
+    if (pending === undefined || message.kind !== "send-again") return this.#end(requestId, message);
+    // The node suspects that the request was delayed, and runs it only if this client is still waiting (I1144).
+    this.#endpoint.send(pending.to, { requestId: 0, deadlineMs: 0, message: { ...message, kind: "sending-again" } });
+    this.#send(pending);
   }
 
   #lost(to: string, sent: boolean, lastRead: number | undefined): void {

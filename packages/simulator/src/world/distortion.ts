@@ -8,6 +8,7 @@
  */
 import {
   allMessages,
+  PROTOCOL_VERSION,
   adminPrefixes,
   assignmentProblem,
   decodeAssignments,
@@ -62,7 +63,8 @@ export class Distortion {
     const altered = this.#altered(message.kind, content);
     try {
       const payload = new Writer(text);
-      allMessages.encode(payload, isGossip ? { ...message, payload: this.#gossip(altered) } : (altered as Message));
+      const encoder = (frame[PROTOCOL_AT] as number) < PROTOCOL_VERSION ? allMessages.release06 : allMessages;
+      encoder.encode(payload, isGossip ? { ...message, payload: this.#gossip(altered) } : (altered as Message));
       return this.#damaged(frame, payload.take());
     } catch {
       // Not even a program that errs could send this: there are no bytes for it.

@@ -487,7 +487,6 @@ export class Member {
     const coordinates = (): boolean => hasBegunHere || isOwner();
     starter.receive(envelope, {
       hello: link.hello,
-      protocol: link.protocol,
       hangup: link.hangup,
       reply: (requestId, reply) => {
         link.reply(requestId, reply);

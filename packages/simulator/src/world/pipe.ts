@@ -73,7 +73,7 @@ export class SimPipe implements Pipe {
     const { network } = this.from;
     const { writer } = network;
     writer.reset();
-    encodeFrame(allMessages, writer, clusterId, envelope);
+    encodeFrame(this.#parser.encoder, writer, clusterId, envelope);
     const size = writer.length;
     if (size > network.options.frameBytesMax) return "too-large";
     if (this.#queuedBytes > 0 && this.#queuedBytes + size > network.options.queueBytesMax) {

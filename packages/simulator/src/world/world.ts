@@ -5,6 +5,7 @@
 import type {
   ClientPuts,
   ClientWatch,
+  SubscriptionRequest,
   GetCommand,
   Image,
   KeyId,
@@ -125,7 +126,7 @@ export interface World {
   request(
     client: string,
     node: string,
-    message: GetCommand | PutCommand | ClientPuts | Transact | ClientWatch,
+    message: GetCommand | PutCommand | ClientPuts | Transact | ClientWatch | SubscriptionRequest,
     timeoutMs: number,
     done: (reply: Message | undefined) => void,
   ): void;

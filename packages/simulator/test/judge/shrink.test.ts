@@ -1,6 +1,6 @@
 // tier: more
 /** Shrinking keeps the failure and drops everything that it does not need. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { readBugs, ROOT, type Bug } from "../../cli/src/bugs/bug.js";
@@ -16,7 +16,7 @@ describe("minimise", () => {
       needed: fc.uniqueArray(fc.nat(59), { maxLength: 4 }),
     });
     await fc.assert(
-      fc.asyncProperty(cases, async ({ count, needed }) => {
+      fc.property(cases, async ({ count, needed }) => {
         const wanted = needed.filter((item) => item < count).sort((a, b) => a - b);
         const items = Array.from({ length: count }, (_, i) => i);
         const least = await minimise(items, async (some) => wanted.every((item) => some.includes(item)));

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runSlow } from "../../src/slow/all.js";
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30, 1_101_057, 1_103_010, 1_103_025])(
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30, 810_078, 810_084, 810_097, 1_101_057, 1_103_010, 1_103_025])(
   "in seed %i, no request is late or fails",
   async (seed) => {
     expect((await runSlow(seed, { primitives })).violations).toEqual([]);
@@ -14,6 +14,11 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30, 1_101_057, 1_103_010, 1_103_025]
 it.each([
   ["counter", 1],
   ["counter", 2],
+  // In these, calls time out if documents keep changing their owner.
+  ["turns", 42],
+  ["turns", 43],
+  ["restarts", 1],
+  ["restarts", 13],
   ["overload", 4],
   // All disks need 400 ms, and all members limp.
   ["overload", 6],

@@ -13,6 +13,9 @@ it.each([
   expect(latencies).toHaveLength(15 * 3);
 });
 
-it.each(["counter", "overload", "idle", "spread"] as const)("three members pass the check %s", async (check) => {
-  expect((await runSlow(3, { primitives, check })).violations).toEqual([]);
-});
+it.each(["counter", "hang", "overload", "idle", "spread"] as const)(
+  "three members pass the check %s",
+  async (check) => {
+    expect((await runSlow(3, { primitives, check })).violations).toEqual([]);
+  },
+);

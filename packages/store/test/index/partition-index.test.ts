@@ -1,6 +1,6 @@
 /** The index of a partition behaves like a sorted list under any additions and removals, and stays within 40 bytes a key (decision 13). */
 import { Rng } from "@kvorum/core";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { ENTRY_WORDS, EntryTable, word } from "../../src/index/entry-table.js";
@@ -44,8 +44,8 @@ const isWithin = ({ high, low }: Key, from: Key, to: Key): boolean =>
   byHash({ high, low, fingerprint: 0 }, from) >= 0 && byHash({ high, low, fingerprint: 0 }, to) <= 0;
 
 describe("a table of entries", () => {
-  it("equals a plain map under any puts and removals, and gives any range of hashes in order", () => {
-    fc.assert(
+  it("equals a plain map under any puts and removals, and gives any range of hashes in order", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), key, key, (steps, from, to) => {
         const table = new EntryTable();
         const model = new Map<string, { key: Key; offset: number }>();

@@ -65,7 +65,7 @@ const ways: Record<string, (boards: any, key: string) => Promise<User>> = {
 
 async function withConflict(raw: any, key: string): Promise<void> {
   const { value, context } = await raw.get(key);
-  for (const note of ["soon", "later"]) await raw.put(key, { ...value, note }, { context });
+  for (const note of ["soon", "later"]) await raw.put(key, { ...value, note }, { context, idempotencyKey: key + note });
 }
 
 /** `raw`: the bucket without a schema. */

@@ -16,6 +16,7 @@ import { Links } from "./links.js";
 import { Members, type UsageDocument } from "./members.js";
 import { PlanChange } from "./plan.js";
 import { Ring } from "./ring.js";
+import { Subscriptions, type SubscriptionStatus } from "./subscriptions.js";
 import { Verdict } from "./verdict.js";
 
 const EVERY_MS = 5_000;
@@ -26,6 +27,7 @@ export function ClusterPage() {
   const usage = useReport<UsageDocument>("v1/usage");
   const traffic = useReport<TrafficDocument>("v1/traffic").value?.members ?? [];
   const links = useReport<{ readonly links: readonly LinkStatus[] }>("v1/links").value?.links ?? [];
+  const subscribed = useReport<{ readonly subscriptions: readonly SubscriptionStatus[] }>("v1/subscriptions");
   const hour = hourOf(traffic);
   const [isPlanning, setPlanning] = useState(false);
   return (
@@ -65,6 +67,7 @@ export function ClusterPage() {
         )}
       </section>
       <Links of={links} />
+      <Subscriptions of={subscribed.value?.subscriptions ?? []} />
       <div class="beside">
         <section aria-labelledby="replicas">
           <h2 id="replicas">Replicas</h2>

@@ -7,10 +7,6 @@ import { Loading, sentence } from "../../parts/states.js";
 import { Ago } from "../../parts/time.js";
 
 const EVERY_MS = 2_000;
-const NO_REPORT = {
-  unreachable: "is not responding.",
-  unsupported: "does not report its jobs, which needs release 0.4 or later.",
-};
 
 export function Jobs({ members }: { readonly members: readonly string[] }) {
   const [shown, setShown] = useState<string>();
@@ -40,7 +36,7 @@ function JobsOf({ name }: { readonly name: string }) {
   if (error !== undefined) return <p role="alert">{sentence(error.message)}</p>;
   if (value === undefined) return <Loading what="jobs" rows={3} />;
   const { state = "unreachable", jobs = [] } = value.members.find(({ node }) => node === name) ?? {};
-  if (state !== "reported") return <p>{`${name} ${NO_REPORT[state]}`}</p>;
+  if (state !== "reported") return <p>{`${name} is not responding.`}</p>;
   const shown = jobs.filter(({ waitsFor, lastFailure }) => waitsFor !== null || lastFailure !== null);
   if (shown.length === 0) return <p>{`All ${jobs.length} jobs of ${name} are idle.`}</p>;
   return (

@@ -14,7 +14,6 @@ interface Usage {
   readonly disk: { readonly size: number; readonly free: number } | null;
   /** 1 is one whole core. */
   readonly processor: number | null;
-  /** Members of 0.2.0 do not tell. */
   readonly memory?: { readonly residentBytes: number };
 }
 
@@ -109,7 +108,7 @@ function Disk({ name, size, free }: { readonly name: string; readonly size: numb
   );
 }
 
-/** A member that is down tells nothing, and one of an earlier release tells less. */
+/** A member that is down tells nothing. */
 function known(value: number | null | undefined, inWords: (value: number) => string): string {
   return value === null || value === undefined ? "–" : inWords(value);
 }

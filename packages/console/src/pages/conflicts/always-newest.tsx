@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { pausingUndo, tell } from "../../app/undo.js";
 import { useResource } from "../../data/resource.js";
 import { Trouble } from "../../parts/states.js";
-import { readConfig, setBucket } from "../data/actions.js";
+import { changeBucket, readConfig } from "../data/actions.js";
 import { Rebuilds } from "../data/rebuilds.js";
 
 interface Props {
@@ -49,10 +49,9 @@ function takeNewest(bucket: string, path: string): Promise<void> {
   });
 }
 
-/** The rules are one setting, so they are read just before they are written. */
 async function replaceRule(bucket: string, path: string, from?: MergeRule, to?: MergeRule): Promise<void> {
-  const { [path]: now, ...others } = (await readConfig(bucket)).merge ?? {};
+  const now = (await readConfig(bucket)).merge?.[path];
   if (now === to) return;
   if (now !== from) throw new Error(`the rule for ${path} was changed in the meantime`);
-  await setBucket(bucket, { merge: to === undefined ? others : { ...others, [path]: to } });
+  await changeBucket(bucket, { merge: { [path]: to ?? null } });
 }

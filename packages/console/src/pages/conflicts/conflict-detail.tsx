@@ -3,7 +3,7 @@ import { type Choice, isQuestion, letterOf, rowsOf } from "@kvorum/core/checks";
 import { useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { linkTo } from "../../app/router.js";
-import { get } from "../../data/api.js";
+import { get, hasCode } from "../../data/api.js";
 import { conflictPath } from "../../data/decisions.js";
 import { idOf, titleOf } from "../../data/names.js";
 import { Icon } from "../../parts/icon.js";
@@ -14,7 +14,7 @@ import { clockTime } from "../../parts/time.js";
 import { save, setNote } from "./actions.js";
 import { Assign } from "./assign.js";
 import { ClockDiagram } from "./clock-diagram.js";
-import { drafts, setDraft } from "./draft-store.js";
+import { drafts, setDraft } from "./drafts.js";
 import type { Draft } from "./draft.js";
 import { KeyHistory } from "./history.js";
 import { MergeChoice } from "./merge-choice.js";
@@ -42,17 +42,21 @@ export function ConflictDetail({ newest, changed, done }: Props) {
   const [partly, setPartly] = useState<{ readonly replaced: Conflict; readonly newer: number }>();
   const id = idOf(newest);
   const isOver = newest.siblings.length < 2 && !isSaving;
-  const isOutdated = newest.context !== shown.context && !isSaving;
+  const isSame = editionOf(newest) === editionOf(shown);
+  const isOutdated = !isSame && !isSaving;
   const isReplaced = partly?.replaced === shown;
   if (isOutdated && (isOver || shown.siblings.length < 2 || isReplaced)) setShown(newest);
   // The same versions ask other questions when the rules have changed.
-  if (newest.context === shown.context && newest.merge?.questions !== shown.merge?.questions) setShown(newest);
+  if (isSame && newest.merge?.questions !== shown.merge?.questions) setShown(newest);
   const isStillAsked = useMemo(() => asksTheSame(shown, newest), [shown, newest]);
+  const show = (fresh: Conflict): void => {
+    changed(fresh);
+    setShown(fresh);
+  };
   const ruled = async (): Promise<void> => {
     const fresh = await get<Conflict>(conflictPath(shown));
     if (fresh.merge?.questions === 0 && !drafts.peek().has(id)) return done();
-    changed(fresh);
-    setShown(fresh);
+    show(fresh);
   };
 
   const decide = async (choice: Choice, how?: string): Promise<void> => {
@@ -66,6 +70,8 @@ export function ConflictDetail({ newest, changed, done }: Props) {
       changed();
     } catch (failure) {
       setError(failure as Error);
+      // The next save needs the context of a new read.
+      if (hasCode(failure, "context-used")) await get<Conflict>(conflictPath(shown)).then(show, setError);
     } finally {
       setSaving(false);
     }
@@ -132,10 +138,18 @@ export function ConflictDetail({ newest, changed, done }: Props) {
           </span>
         </p>
       )}
-      {isOver ? <Settled {...choice} shown={newest} /> : <Versions {...choice} key={shown.context} />}
+      {isOver ? <Settled {...choice} shown={newest} /> : <Versions {...choice} key={editionOf(shown)} />}
       <KeyHistory of={newest.history} />
     </article>
   );
+}
+
+/**
+ * Tells whether two reads show the same versions. Their contexts can't, because each read has its own. Versions that an
+ * undo has restored are shown with their first dots, so the last undo counts too.
+ */
+function editionOf({ siblings, history }: Conflict): string {
+  return `${siblings.map(({ dot }) => dot).join()} ${history.find(({ undone }) => undone !== null)?.id}`;
 }
 
 /** Then programs have only written other fields of a document. A decision merges with that, so it is no news. */

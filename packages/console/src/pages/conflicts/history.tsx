@@ -71,7 +71,7 @@ function Lines({ of, namesKeys }: { readonly of: readonly Resolution[]; readonly
 
 function Undo({ of }: { readonly of: Resolution }) {
   if (of.undone !== null) return <small>undone{of.undone.by !== null && ` by ${of.undone.by}`}</small>;
-  if (!of.undoable) return <small>can no longer be undone</small>;
+  if (!of.undoable) return <small>can't be undone</small>;
   // The foot of the page tells how it went, as for its own button.
   const undo = (): void => {
     if (isUndoPaused.value) return;

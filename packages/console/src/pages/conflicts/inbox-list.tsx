@@ -6,7 +6,7 @@ import { KeyLabel } from "../../parts/key-name.js";
 import { Empty } from "../../parts/states.js";
 import { count, names } from "../../parts/text.js";
 import { Ago } from "../../parts/time.js";
-import { drafts } from "./draft-store.js";
+import { drafts } from "./drafts.js";
 import type { Filter, InboxPage, ListedConflict } from "./types.js";
 
 interface Props extends Pick<InboxPage, "total" | "postponed"> {

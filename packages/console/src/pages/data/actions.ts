@@ -2,11 +2,22 @@
 import type { IndexView } from "@kvorum/core";
 import type { WrittenValue } from "@kvorum/core/checks";
 import { pausingUndo, tellDecided } from "../../app/undo.js";
-import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
+import { ask, get, keyPath, path, send, userName, type Ask } from "../../data/api.js";
 import { conflictPath, decide, post, type Resolved } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
+import { isJsonType } from "../../parts/readable.js";
 import { writeRegister } from "./register-writes.js";
-import type { BucketChange, BucketConfig, ListedItem, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
+import type {
+  BucketChange,
+  BucketConfig,
+  BucketPatch,
+  ListedItem,
+  KeyPage,
+  Page,
+  Preview,
+  StoredKey,
+  Version,
+} from "./types.js";
 
 /** Longer texts are changed in an editor of one's own. */
 export const EDITED_CHARS_MAX = 200_000;
@@ -107,22 +118,34 @@ export async function readPreviews(
   return (await ask<{ previews: Preview[] }>("POST", path("v1", "buckets", bucket, "previews"), options)).previews;
 }
 
-/** Writes a value in the place of what was shown. */
-export function writeKey(shown: StoredKey, value: WrittenValue): Promise<void> {
+/** Writes a value in the place of what was shown. Returns the key with only that value, as the next save may replace it. */
+export function writeKey(shown: StoredKey, value: WrittenValue): Promise<StoredKey> {
   return pausingUndo(async () => {
     // A key without a value does not tell the kind of its bucket.
     const mayBeRegister = shown.context === null;
     if (mayBeRegister && (await readConfig(shown.bucket)).consistency === "consistent")
-      return writeRegister(shown, value);
+      return asWritten(shown, value, { context: null, version: await writeRegister(shown, value) });
     const how = shown.siblings.length === 0 ? "wrote the first value" : "changed the value";
-    tellOf(shown, "Saved", await decide(shown, value, how, shown.reading?.isDocument));
+    const resolved = await decide(shown, value, how, shown.reading?.isDocument && isJsonType(value.contentType));
+    tellOf(shown, "Saved", resolved);
+    return asWritten(shown, value, { context: resolved.context });
   });
+}
+
+function asWritten(
+  { bucket, key, sort }: KeyName,
+  { expires, ...value }: WrittenValue,
+  { context, version }: Pick<StoredKey, "context" | "version">,
+): StoredKey {
+  const origin = { node: location.host, writer: userName.value || "you" };
+  const only = { ...value, ...(expires && { expires }), dot: version ?? context ?? "", timestamp: Date.now(), origin };
+  return { bucket, key, sort, context, version, siblings: [only] };
 }
 
 export function deleteKey(shown: StoredKey): Promise<void> {
   return pausingUndo(async () => {
-    if (shown.version !== undefined) return writeRegister(shown, undefined);
-    tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
+    if (shown.version !== undefined) await writeRegister(shown, undefined);
+    else tellOf(shown, "Deleted", await decide(shown, { delete: true }, "deleted the key"));
   });
 }
 
@@ -136,12 +159,21 @@ export function restoreVersion(shown: StoredKey, { dot }: Version): Promise<void
 function tellOf(name: KeyName, what: string, resolved: Resolved): void {
   const done = `${what} ${titleOf(name)}`;
   const { newer, overwritten, resolution } = resolved;
-  if (newer > 0) return tellDecided(`${done}. Concurrent writes were kept.`, resolution);
+  // A newer version forbids an undo, also if it came too late for the node to record that with the decision.
+  if (newer > 0) return tellDecided(`${done}.`, { ...resolution, undoable: false });
   tellDecided(overwritten > 0 ? `${done}, replacing a newer value. Undo restores that value.` : `${done}.`, resolution);
 }
 
-export async function setBucket(name: string, config: BucketChange): Promise<void> {
-  await send("PUT", path("v1", "buckets", name), { headers: JSON_TYPE, body: JSON.stringify(config) });
+/** @throws ApiError with the code `exists` if the bucket has settings or keys */
+export async function createBucket(name: string, config: BucketChange): Promise<void> {
+  const headers = { ...JSON_TYPE, "If-None-Match": "*" };
+  await send("PUT", path("v1", "buckets", name), { headers, body: JSON.stringify(config) });
+}
+
+/** Changes only the settings and the merge rules that `patch` names. */
+export async function changeBucket(name: string, patch: BucketPatch): Promise<void> {
+  const headers = { "Content-Type": "application/merge-patch+json" };
+  await send("PATCH", path("v1", "buckets", name), { headers, body: JSON.stringify(patch) });
 }
 
 export async function deleteBucket(name: string): Promise<void> {

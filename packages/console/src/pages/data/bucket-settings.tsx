@@ -4,10 +4,13 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { go, link } from "../../app/router.js";
 import { tell } from "../../app/undo.js";
+import { hasCode } from "../../data/api.js";
 import { typed } from "../../parts/dialog.js";
 import { FormDialog, refuse } from "../../parts/form-dialog.js";
-import { setBucket } from "./actions.js";
-import { MergeFields, mergeSettingsIn } from "./merge-settings.js";
+import { changeBucket, createBucket } from "./actions.js";
+import { LastWriteWarning } from "./last-write-warning.js";
+import { MergeFields, mergeSettingsIn, rulesPatch } from "./merge-settings.js";
+import { SchemaField, schemaIn } from "./schema.js";
 import type { BucketChange, BucketConfig } from "./types.js";
 
 type Quorum = BucketConfig["r"];
@@ -35,20 +38,25 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     const seconds = parseLifetime(typed(form, "ttl") || "0");
     if (typeof seconds === "string") throw new Error(`the time ${seconds}`);
     const ttl = seconds || null;
+    const schema = schemaIn(form);
     // A consistent bucket has the defaults of all other settings.
     const entered: BucketChange = isConsistent
-      ? { ...withDefaults({}), consistency: "consistent", ttl }
+      ? { ...withDefaults({}), consistency: "consistent", ttl, schema }
       : {
           r: quorumOf(typed(form, "r")),
           w: quorumOf(typed(form, "w")),
           conflicts,
           ttl,
+          schema,
           ...(conflicts === "siblings" && mergeSettingsIn(form)),
         };
     const edited = Object.entries(entered).filter(
       ([setting, value]) => JSON.stringify(value) !== JSON.stringify(shown[setting as keyof typeof shown]),
     );
-    await setBucket(name, { ...Object.fromEntries(edited), ...(form.has("ordered") && { ordered: true }) });
+    const change: BucketChange = { ...Object.fromEntries(edited), ...(form.has("ordered") && { ordered: true }) };
+    const { merge, ...others } = change;
+    if (bucket === undefined) await createBucket(name, change).catch(adviseIfTaken);
+    else await changeBucket(name, { ...others, ...(merge && { merge: rulesPatch(shown.merge, merge) }) });
     tell({ done: bucket === undefined ? `Created the bucket ${name}.` : `Changed the bucket ${name}.` });
     changed();
     if (bucket === undefined) go(link("data", [name]));
@@ -90,6 +98,9 @@ export function BucketSettings({ bucket, close, changed }: Props) {
           </Way>
         </fieldset>
       )}
+      {bucket !== undefined && !isConsistent && conflicts === "lww" && shown.conflicts !== "lww" && (
+        <LastWriteWarning bucket={bucket.name} />
+      )}
       {isConsistent && !wasConsistent && (
         <p class="dim">
           A key then can't be read or written unless a majority of its replicas is reachable. Applications open the
@@ -109,8 +120,14 @@ export function BucketSettings({ bucket, close, changed }: Props) {
         Time to live, in seconds or a duration such as 30m; leave empty for no expiry
         <input name="ttl" defaultValue={String(shown.ttl ?? "")} />
       </label>
+      <SchemaField schema={shown.schema} />
     </FormDialog>
   );
+}
+
+function adviseIfTaken(error: unknown): never {
+  if (!hasCode(error, "exists")) throw error;
+  throw new Error(`${(error as Error).message}, and was not changed. Choose another name`);
 }
 
 function Way(props: {
@@ -136,9 +153,10 @@ function withDefaults(config: Partial<BucketConfig>) {
     conflicts = "siblings",
     ttl = null,
     merge = {},
+    schema = null,
     changes = changesSettings[0],
   } = config;
-  return { consistency, r, w, conflicts, ttl, merge, changes };
+  return { consistency, r, w, conflicts, ttl, merge, changes, schema };
 }
 
 function QuorumField({

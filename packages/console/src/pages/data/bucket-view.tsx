@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { route } from "../../app/router.js";
 import { Empty, Loading, Trouble } from "../../parts/states.js";
-import { count } from "../../parts/text.js";
+import { count, number } from "../../parts/text.js";
 import { duration } from "../../parts/time.js";
 import { BucketSettings } from "./bucket-settings.js";
 import { DeleteBucket, EmptyBucket } from "./destroy-bucket.js";
@@ -10,6 +10,7 @@ import { Indexes } from "./indexes.js";
 import { useKeySearch } from "./key-search.js";
 import { KeyTable } from "./key-table.js";
 import { MergeSummary } from "./merge-settings.js";
+import { SchemaSummary } from "./schema.js";
 import { NewKey } from "./new-key.js";
 import { QueryField } from "./paging.js";
 import type { Bucket, BucketConfig } from "./types.js";
@@ -75,12 +76,19 @@ export function BucketView({ bucket, counted, config, changed }: Props) {
 
 function Keys({ bucket, isOrdered }: { readonly bucket: string; readonly isOrdered: boolean }) {
   const prefix = route.value.query.get("prefix") ?? "";
-  const { keys, isSearching, hasMore, error, more } = useKeySearch(bucket, prefix);
+  const { keys, total, isSearching, hasMore, error, more } = useKeySearch(bucket, prefix);
   if (keys.length === 0 && isSearching) return <Loading what="keys" />;
   if (keys.length === 0 && error === undefined)
     return <Empty title={prefix === "" ? "This bucket has no keys" : "No key has this prefix"} />;
   return (
     <>
+      {hasMore && keys.length > 0 && (
+        <p class="dim listed">
+          {total === undefined
+            ? `${count(keys.length, "key")} in no particular order, and there may be more. To find one, type its beginning.`
+            : `The first ${number(keys.length)} of ${count(total, "key")}, by name.`}
+        </p>
+      )}
       {keys.length > 0 && <KeyTable names={keys.map((key) => ({ bucket, key, isCollection: isOrdered }))} />}
       {error !== undefined && <Trouble error={error} again={more} />}
       {isSearching && (
@@ -103,13 +111,16 @@ export function keysIn({ total, estimated, ordered }: Bucket): string {
 
 function Settings({ of: config }: { readonly of: BucketConfig }) {
   return (
-    <p class="settings">
-      {config.ordered === true && "Ordered: each key holds items, sorted by sort key. "}
-      {inWords(config)}
-      {config.conflicts === "siblings" && config.consistency !== "consistent" && (
-        <MergeSummary merge={config.merge} changes={config.changes} />
-      )}
-    </p>
+    <>
+      <p class="settings">
+        {config.ordered === true && "Ordered: each key holds items, sorted by sort key. "}
+        {inWords(config)}
+        {config.conflicts === "siblings" && config.consistency !== "consistent" && (
+          <MergeSummary merge={config.merge} changes={config.changes} />
+        )}
+      </p>
+      <SchemaSummary schema={config.schema} />
+    </>
   );
 }
 

@@ -6,6 +6,7 @@ import { idOf } from "../../data/names.js";
 import { Empty, Trouble } from "../../parts/states.js";
 import { count, number } from "../../parts/text.js";
 import { asWholeName, keysLike, keysNamed, SMALL_BUCKET_KEYS } from "./find.js";
+import { byName } from "./key-search.js";
 import { KeyTable } from "./key-table.js";
 import type { Bucket, Listed } from "./types.js";
 
@@ -29,6 +30,9 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
         setNames([...found.values()].slice(0, SHOWN_MAX));
         if (found.size >= SHOWN_MAX) return;
       }
+      // A list that was cut short stays unsorted, because its gaps would look like keys that do not exist.
+      const others = [...found.values()].slice(named.length);
+      setNames([...named, ...others.toSorted((a, b) => byName(idOf(a), idOf(b)))]);
     };
     search().then(() => setEnd(true), setEnd);
     return () => stop.abort();
@@ -44,7 +48,9 @@ export function FindView({ text, buckets }: { readonly text: string; readonly bu
         <p class="dim" role="status">
           {end === undefined
             ? "Searching…"
-            : `${names.length === SHOWN_MAX || end !== true ? "Stopped after " : ""}${count(names.length, "key")}.`}
+            : names.length === SHOWN_MAX || end !== true
+              ? `Stopped after ${count(names.length, "key")}, in no particular order.`
+              : `${count(names.length, "key")}.`}
           {hasLarge && ` In buckets with more than ${number(SMALL_BUCKET_KEYS)} keys, only prefix matches are shown.`}
         </p>
       </header>

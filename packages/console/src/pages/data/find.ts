@@ -64,7 +64,7 @@ export async function* keysLike(
     while (cursor !== null) {
       const page = await listKeys(bucket, { prefix, limit: PAGE, cursor }, signal);
       const like = page.keys.filter((key) => key.toLowerCase().includes(part.toLowerCase()));
-      yield like.toSorted().map((key) => ({ bucket, key, isCollection: ordered }));
+      yield like.map((key) => ({ bucket, key, isCollection: ordered }));
       cursor = page.cursor;
     }
   }

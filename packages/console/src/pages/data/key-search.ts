@@ -5,9 +5,12 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { listKeys } from "./actions.js";
 
-const PAGE = 200;
+/** The rows that a list begins with, and that "Show more" adds. */
+const ROWS = 200;
+/** The node lists keys in no order, so only a complete list can be sorted. This many names are loaded to complete it. */
+const SORTED_MAX = 1_000;
 /** `cart-9` comes before `cart-10`. */
-const byName = new Intl.Collator("en", { numeric: true }).compare;
+export const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 interface Found {
   readonly prefix: string;
@@ -18,8 +21,10 @@ interface Found {
 }
 
 export interface KeySearch {
-  /** In the order of their names. */
+  /** The keys to show. */
   readonly keys: readonly string[];
+  /** The number of all keys, once they are known. Only then are `keys` the first ones by name. */
+  readonly total: number | undefined;
   readonly isSearching: boolean;
   readonly hasMore: boolean;
   readonly error: Error | undefined;
@@ -40,8 +45,9 @@ function started({ prefix, keys, cursor }: Found): Found {
 
 export function useKeySearch(bucket: string, prefix: string): KeySearch {
   const [state, setState] = useState<Found>({ prefix, keys: new Set(), cursor: undefined });
-  /** How many keys to look for. */
-  const [wanted, setWanted] = useState(PAGE);
+  const [rows, setRows] = useState(ROWS);
+  /** How many keys to look for. One more than can be sorted shows that there are too many. */
+  const wanted = Math.max(rows, SORTED_MAX + 1);
   const [round, setRound] = useState(0);
   const found = state.prefix === prefix ? state : narrowed(state, prefix);
 
@@ -51,7 +57,7 @@ export function useKeySearch(bucket: string, prefix: string): KeySearch {
       let { keys, cursor } = found;
       let count = cursor === undefined ? 0 : keys.size;
       while (cursor !== null && count < wanted) {
-        const page = await listKeys(bucket, { prefix, limit: PAGE, cursor }, stop.signal);
+        const page = await listKeys(bucket, { prefix, limit: SORTED_MAX, cursor }, stop.signal);
         if (stop.signal.aborted) return;
         keys = new Set([...keys, ...page.keys]);
         cursor = page.cursor;
@@ -69,8 +75,10 @@ export function useKeySearch(bucket: string, prefix: string): KeySearch {
   const { keys, cursor, error } = found;
   const isSearching = error === undefined && (cursor === undefined || (cursor !== null && keys.size < wanted));
   const more = (): void => {
-    if (error === undefined) setWanted(keys.size + PAGE);
+    if (error === undefined) setRows(rows + ROWS);
     else setRound(round + 1);
   };
-  return { keys: [...keys].toSorted(byName), isSearching, hasMore: cursor !== null, error, more };
+  const total = cursor === null ? keys.size : undefined;
+  const all = total === undefined ? [...keys] : [...keys].toSorted(byName);
+  return { keys: all.slice(0, rows), total, isSearching, hasMore: cursor !== null || keys.size > rows, error, more };
 }

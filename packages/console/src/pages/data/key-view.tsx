@@ -14,6 +14,7 @@ import { Replicas } from "./replicas.js";
 import { SeveralVersions, versionRead } from "./several-versions.js";
 import { TracedRead } from "./traced-read.js";
 import type { StoredKey } from "./types.js";
+import { valueDrafts, type Changes, type ValueDraft } from "./value-draft.js";
 import { ValueEditor, type EditorProps } from "./value-editor.js";
 
 const EVERY_MS = 5_000;
@@ -34,13 +35,28 @@ export function KeyView({ name }: { readonly name: KeyName }) {
   const [isDeleting, setDeleting] = useState(false);
   // What was shown first stays while the person changes it, also if another client writes the key.
   const [held, setHeld] = useState<StoredKey>();
-  const shown = held ?? stored.value;
+  const draft = valueDrafts.all.value.get(idOf(name));
+  const shown = draft?.shown ?? held ?? stored.value;
+  const [isSaved, setSaved] = useState(false);
+  /** Counts the changes that have ended. The editor starts afresh after each. */
+  const [round, setRound] = useState(0);
+  const edit = (of: ValueDraft, changes: Changes): void => {
+    const { shown: _, ...entered } = { ...of, ...changes };
+    const isChanged = Object.values(entered).some((each) => each !== undefined);
+    valueDrafts.set(idOf(name), isChanged ? { ...of, ...changes } : undefined);
+    setHeld(of.shown);
+    setSaved(false);
+  };
   // If the read fails, the page's own read says why.
-  const look = (): Promise<void> => readMerged(name).then(stored.replace, () => {});
-  const changed = async (): Promise<void> => {
+  const look = (written?: StoredKey): Promise<void> =>
+    readMerged(name).then(stored.replace, () => written && stored.replace(written));
+  const changed = async (written?: StoredKey): Promise<void> => {
     // The next change must begin with the result of this one.
-    await look();
+    await look(written);
+    valueDrafts.set(idOf(name), undefined);
     setHeld(undefined);
+    setSaved(written !== undefined);
+    setRound((before) => before + 1);
     setError(undefined);
     stored.again();
   };
@@ -72,9 +88,20 @@ export function KeyView({ name }: { readonly name: KeyName }) {
       </header>
       {error !== undefined && <Trouble error={error} />}
       <Loaded of={stored} what="the value">
-        {(newest) => (
-          <Value shown={shown ?? newest} newest={newest} hold={() => setHeld(shown)} look={look} changed={changed} />
-        )}
+        {(newest) => {
+          const edited = draft ?? { shown: held ?? newest };
+          return (
+            <Value
+              key={round}
+              draft={edited}
+              newest={newest}
+              isSaved={isSaved}
+              edit={(changes) => edit(edited, changes)}
+              look={look}
+              changed={changed}
+            />
+          );
+        }}
       </Loaded>
       {shown !== undefined && <Overwritten shown={shown} changed={changed} />}
       <Replicas name={name} of={stored} />
@@ -84,8 +111,8 @@ export function KeyView({ name }: { readonly name: KeyName }) {
 }
 
 function Value(props: EditorProps) {
-  const { version, siblings, sort } = props.shown;
-  const only = versionRead(props.shown);
+  const { version, siblings, sort } = props.draft.shown;
+  const only = versionRead(props.draft.shown);
   const several = siblings.length > 1 && props.newest.siblings.length > 1 && (
     <SeveralVersions of={props.newest} ruled={props.look} />
   );

@@ -25,9 +25,8 @@ const ruleWords: Readonly<Record<RuleName, string>> = {
 };
 
 const changesWords: Readonly<Record<ChangesSetting, string>> = {
-  digests: "short values, others only for merging",
-  values: "the values that it replaced",
   paths: "only which paths changed",
+  values: "the values that it replaced, which all readers get",
   off: "nothing, so merges conflict more often",
 };
 
@@ -152,6 +151,13 @@ export function mergeSettingsIn(form: FormData): { readonly merge: MergeRules; r
   const merge = Object.fromEntries(paths.map((path, at) => [path, ruleOf(rules[at] as RuleName, fields[at] ?? "")]));
   refuse(mergeRulesProblem(merge));
   return { merge, changes: typed(form, "changes") as ChangesSetting };
+}
+
+/** The rules that differ between `before` and `after`, with null for those that were removed. */
+export function rulesPatch(before: MergeRules, after: MergeRules): Record<string, MergeRule | null> {
+  const paths = Object.keys({ ...before, ...after });
+  const changed = paths.filter((path) => JSON.stringify(before[path]) !== JSON.stringify(after[path]));
+  return Object.fromEntries(changed.map((path) => [path, after[path] ?? null]));
 }
 
 /** The settings in a line; nothing for the defaults. */

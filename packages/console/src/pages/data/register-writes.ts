@@ -6,8 +6,11 @@ import { titleOf } from "../../data/names.js";
 import { bytesOf } from "../../parts/content.js";
 import type { StoredKey } from "./types.js";
 
-/** Deletes the key if `value` is undefined. @throws ApiError for which {@link isOvertaken} holds, if the key has changed */
-export async function writeRegister(shown: StoredKey, value: WrittenValue | undefined): Promise<void> {
+/**
+ * Deletes the key if `value` is undefined, and otherwise returns its new version.
+ * @throws ApiError for which {@link isOvertaken} holds, if the key has changed
+ */
+export async function writeRegister(shown: StoredKey, value: WrittenValue | undefined): Promise<string | undefined> {
   const version = await replace(shown, value);
   const [before] = shown.siblings;
   const undo = async (): Promise<void> => {
@@ -18,11 +21,12 @@ export async function writeRegister(shown: StoredKey, value: WrittenValue | unde
     );
   };
   tell({ done: `${value === undefined ? "Deleted" : "Saved"} ${titleOf(shown)}.`, undo });
+  return version;
 }
 
 /** Whether a write was refused because another one came first. */
 export function isOvertaken(error: unknown): boolean {
-  return error instanceof ApiError && error.problem.status === 412;
+  return error instanceof ApiError && (error.problem.status === 412 || error.problem.code === "context-used");
 }
 
 /** Returns the new version; undefined after a delete. */

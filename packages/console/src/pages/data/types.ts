@@ -1,10 +1,13 @@
 /** The documents about buckets and keys. */
-import type { BucketConfig as Settings, BucketCount, ContentKind } from "@kvorum/core";
-import type { MergeView } from "@kvorum/core/checks";
+import type { BucketChange, BucketConfig as Settings, BucketCount, ContentKind } from "@kvorum/core";
+import type { MergeRule, MergeView } from "@kvorum/core/checks";
 import type { KeyName } from "../../data/names.js";
 import type { Table } from "./tables/types.js";
 
 export type { BucketChange } from "@kvorum/core";
+
+/** A rule that is null is removed. */
+export type BucketPatch = Omit<BucketChange, "merge"> & { readonly merge?: Readonly<Record<string, MergeRule | null>> };
 
 export type BucketConfig = Settings & { readonly table?: Table };
 

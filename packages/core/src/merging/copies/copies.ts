@@ -9,7 +9,6 @@
 import { Reader } from "../../base/bytes.js";
 import { COPIED_INSTANCE, type Lifetime } from "../../versions/actor.js";
 import { VersionVector } from "../../versions/version-vector.js";
-import type { ChangesSetting } from "../values/rules.js";
 import type { Hashing } from "../types.js";
 import { hashOf, withHistories, type Exported } from "./history.js";
 import { renamed } from "./renaming.js";
@@ -22,7 +21,6 @@ export interface CopyTarget {
    * remain as siblings of those copies, instead of being replaced.
    */
   readonly keepsOthers: boolean;
-  readonly changes?: ChangesSetting | undefined;
 }
 
 export interface VersionCopy {
@@ -45,10 +43,9 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
   if (given.length < 2) return given.map(() => ({ past: VersionVector.EMPTY, changes: undefined }));
   const lifetime = lifetimeOf(given, target, hashing);
   const versions = withHistories(given, hashing);
-  const keepsValues = target.changes !== "paths" && target.changes !== "off";
   const ancestor = { actor: { instance: COPIED_INSTANCE, ...lifetime, chain: 1 }, n: 1 };
   const unknown = { past: VersionVector.of(ancestor), changes: undefined };
-  return (versions && renamed(versions, lifetime, hashing, keepsValues)) ?? given.map(() => unknown);
+  return (versions && renamed(versions, lifetime, hashing)) ?? given.map(() => unknown);
 }
 
 /**

@@ -20,13 +20,12 @@ import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { withMarks } from "../record/provenance.js";
 import { eachEntry, type ChangeNode, type PathEntry } from "../record/record.js";
-import { forgetValues } from "../record/forgetting.js";
 import { isBlindPut } from "../record/release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
-import { mayBeShortened, recordOf } from "../record/contents.js";
+import { mayBeShortened } from "../record/contents.js";
 import { writerSpans } from "../record/writers.js";
 import { isBeforeAllWrites } from "../read/copied-clocks.js";
-import { sealAgain } from "./sealing-again.js";
+import { recordsForReaders } from "./for-readers.js";
 
 export interface Renamed {
   /**
@@ -76,7 +75,6 @@ export function renamed(
   versions: readonly MergeVersion[],
   lifetime: Lifetime,
   hashing: Hashing,
-  keepsValues = true,
 ): Renamed[] | undefined {
   const { text } = hashing;
   const clocks = versions.map(({ clock }) => clock);
@@ -89,7 +87,7 @@ export function renamed(
   // That writer cannot have incremented any counters in the value, so a merge knows that they were set.
   const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
-  const roots = versions.map((version) => recordOf(version, text));
+  const roots = recordsForReaders(versions, hashing);
   const columns = columnsOf(versions, roots);
   if (columns === undefined) return undefined;
 
@@ -102,9 +100,7 @@ export function renamed(
   const isTooLarge = vectorBytes(pasts.reduce((a, b) => a.union(b))) > 0.8 * sharedLimits.vectorBytesMax;
   if (isTooLarge || pasts.some(isBeforeAllWrites)) return undefined;
   const names = new Names(start, needed);
-  if (keepsValues) sealAgain(versions, roots, names.since, hashing);
   return roots.map((root, at) => {
-    if (!keepsValues) forgetValues(root);
     const copy = names.node(root, true);
     const version = versions[at] as MergeVersion;
     const valueBytes = version.value.length;

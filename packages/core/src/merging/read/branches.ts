@@ -13,7 +13,7 @@ import { Cursor } from "../record/cursor.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { boundOf } from "../record/record.js";
 import { isJsonList, isJsonObject } from "../values/json.js";
-import { isReadAs05, MergePath, type Side } from "./merge-path.js";
+import { MergePath, type Side } from "./merge-path.js";
 
 /**
  * For a path with an open conflict: groups the sides by the conflicting value from which they descend, so that
@@ -43,7 +43,7 @@ export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][]
  * least two sides.
  */
 export function alikeAmong(path: MergePath, sides: readonly Side[]): Side[][] {
-  if (sides.length < 3 || sides[0]?.at.isWhole === true || isReadAs05(path)) return [];
+  if (sides.length < 3 || sides[0]?.at.isWhole === true) return [];
   return [isJsonObject, isJsonList].flatMap((isOfType) => {
     const group = sides.filter(({ at }) => isOfType(at.value));
     const isOfOneShape = group.every((side) => side.group === undefined) && path.shapeOf(group) !== undefined;

@@ -18,7 +18,7 @@ import type { Candidate } from "../types.js";
 import { writersOf } from "../record/writers.js";
 
 /**
- * The distinct values among the sides of a conflict, the oldest first, each with its time, and its writer and site if
+ * The distinct values among the sides of a conflict, each with its time, and its writer and site if
  * those are known.
  */
 export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate[] {
@@ -40,7 +40,7 @@ export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate
       .find((name) => name !== undefined);
     if (writer !== undefined) Object.assign(each, { writer });
   }
-  return candidates.sort((a, b) => a.stamp - b.stamp);
+  return candidates;
 }
 
 /**

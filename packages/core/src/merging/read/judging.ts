@@ -16,6 +16,7 @@ import { isJsonList, type Json } from "../values/json.js";
 import { unseenAssignment } from "../record/assignments.js";
 import { birthOf, derivedSince } from "../record/births.js";
 import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "../record/carried.js";
+import { isForgotten } from "../record/earlier-values.js";
 import { coversAll, type Marks } from "../record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type MergePath } from "./merge-path.js";
 import { mayBeShortened } from "../record/contents.js";
@@ -190,6 +191,7 @@ export class Judge {
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
+    if (old === undefined && (isInUnseenCreation(side, other) || hasRemoved(side, other))) return "changed";
     // The ancestor's value is not known here, but two cases still show that `side` has changed the path. Either the
     // path was in conflict in the ancestor (`old` is "open"), or the ancestor's digest matches no version's present
     // value ("other").
@@ -217,4 +219,18 @@ function lacksDerived(side: Side, other: Side): boolean {
 function hasNeverHad({ at, version: { clock } }: Side, other: Side): boolean {
   const birth = at.value === undefined ? birthOf(other.at.entry) : undefined;
   return birth !== undefined && !birth.some((dot) => clock.covers(dot)) && !mayBeShortened(clock);
+}
+
+/** Whether `side` has its value from a write that `other` has not seen, and that has created an enclosing object or list. */
+function isInUnseenCreation({ at: { value, entry } }: Side, other: Side): boolean {
+  const isCreation = entry.isExact && entry.earlier[0]?.kept.kind === "absent";
+  return value !== undefined && isCreation && !coversAll(other.version.clock, entry.marks);
+}
+
+/** Whether `side` lacks the path, although it has seen a value there that `other` has replaced or still has. */
+function hasRemoved({ at, version: { clock } }: Side, other: Side): boolean {
+  const { value, node, entry } = other.at;
+  if (at.value !== undefined || value === undefined) return false;
+  const seen = node?.entry?.earlier.find(({ since }) => coversAll(clock, since));
+  return seen === undefined ? entry.isExact && coversAll(clock, entry.marks) : isForgotten(seen.kept);
 }

@@ -156,14 +156,6 @@ export function identitiesIn(parts: Parts, shape: Shape): Json[] {
   return Array.from(parts.values(), (element) => identityIn(element, shape) as Json);
 }
 
-/**
- * Whether this merge imitates a client of release 0.5 or earlier. Those releases merge neither concurrent moves in a
- * list with ids, nor concurrent edits of a value that a third writer has replaced.
- */
-export function isReadAs05({ sides }: MergePath): boolean {
-  return sides[0]?.version.isReadAs05 === true;
-}
-
 /** Whether `side` has seen all changes that `other` has at and below the path. */
 export function hasSeen(side: Side, other: Side): boolean {
   return coversAll(side.version.clock, other.at.marks);

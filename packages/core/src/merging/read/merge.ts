@@ -21,6 +21,7 @@ import { printJson, sameJson, type Json } from "../values/json.js";
 import { Cursor } from "../record/cursor.js";
 import { Trail } from "../record/trail.js";
 import { RulesAt, takesNewest, type MergeRules } from "../values/rules.js";
+import { RivalMoves } from "./rival-moves.js";
 import { mayBeRewritten } from "./setter.js";
 import { siteField } from "./settings.js";
 import { MergePath } from "./merge-path.js";
@@ -81,7 +82,14 @@ function merged(placed: readonly Placed[], count: number, rules: MergeRules, opt
 
   const { kind, root, ancestors, like } = prepared;
   const { mergeText, decide } = options;
-  const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
+  const walk = new Walk({
+    ancestors,
+    rivalMoves: RivalMoves.among(root),
+    mergeText,
+    decide,
+    isText: kind === "text",
+    isRecorded: false,
+  });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
   // If a version equals the merged value, its bytes are returned as they are, without printing the value anew. Its
@@ -116,7 +124,13 @@ export function mergeForWrite(
   if (typeof prepared === "string" || prepared.kind !== kind) return undefined;
   const { root, ancestors } = prepared;
   const { mergeText } = options;
-  const walk = new Walk({ ancestors, mergeText, isText: kind === "text", isRecorded: true });
+  const walk = new Walk({
+    ancestors,
+    rivalMoves: RivalMoves.among(root),
+    mergeText,
+    isText: kind === "text",
+    isRecorded: true,
+  });
   return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 

@@ -13,14 +13,15 @@
  */
 import { formatDot } from "../../versions/actor.js";
 import { Cursor } from "../record/cursor.js";
-import { coversAll, NO_MARKS, unionOf, type Marks } from "../record/marks.js";
+import { coversAll, NO_MARKS, sameMarks, unionOf, type Marks } from "../record/marks.js";
 import type { Provenance, Run } from "../record/provenance.js";
 import { leafOf } from "../record/record.js";
+import { movedIn, reversedSwap } from "../sequences/dropped-moves.js";
 import { joinedMove, movesAt, movesFrom, nameOfId } from "../sequences/moved-ids.js";
 import { joinedOrder } from "../sequences/order.js";
 import { canonicalJson, sameJson, type Json } from "../values/json.js";
 import { withoutSuperseded } from "./judging.js";
-import { isCarrier, isReadAs05, type MergePath, type Side } from "./merge-path.js";
+import { isCarrier, type MergePath, type Side } from "./merge-path.js";
 
 /** The position of one list element in one side. */
 interface Place {
@@ -50,8 +51,8 @@ interface Place {
 
 /**
  * Merges the orders of a list with ids by their recorded moves. Returns one side with the merged order, or one side for
- * each conflicting order. Undefined if there are no concurrent moves, or if a side may have moves that its record does
- * not list. `element` returns the sides at the path of the element with a given key.
+ * each conflicting order. Undefined if there are no concurrent moves, if a side may have moves that its record does not
+ * list, or if the result would undo a swap of neighbors, of which each side has moved another. `element` returns the sides at the path of the element with a given key.
  */
 export function mergedMoves(
   path: MergePath,
@@ -62,7 +63,7 @@ export function mergedMoves(
   const isKnown = (marks: Marks): boolean => sides.every(({ version }) => coversAll(version.clock, marks));
   const since = unionOf(records.map((record) => record.since));
   const hasNews = ({ runs }: Provenance): boolean => runs.some((run) => run.disputed.length > 0 || !isKnown(run.born));
-  if (!records.some(hasNews) || !isKnown(since) || isReadAs05(path)) return undefined;
+  if (!records.some(hasNews) || !isKnown(since)) return undefined;
 
   const elements = new Map<string, { readonly states: readonly Side[]; readonly places: Place[] }>();
   const lists = sides.map((side, at) => {
@@ -89,9 +90,35 @@ export function mergedMoves(
   const present = [...elements.values()].filter(({ states }) =>
     withoutSuperseded(states).some(({ at }) => at.value !== undefined),
   );
-  return resultsOf(
-    present.map(({ places }) => contendersAmong(places)),
-    { sides, order, since },
+  const resultsWith = (disputed: readonly string[]): Side[] =>
+    resultsOf(
+      present.map(({ places }) => contendersAmong(places, disputed)),
+      { sides, order, since },
+    );
+  const results = resultsWith([]);
+  const swapped = results.length === 1 ? droppedSwaps(lists, (results[0] as Side).at.value as Json[]) : [];
+  if (swapped.length === 0) return results;
+  const rivals = resultsWith(swapped);
+  return rivals.length > 1 ? rivals : undefined;
+}
+
+/** The keys of the elements whose swap by one side the `merged` ids reverse. `lists` has the places of each side. */
+function droppedSwaps(lists: readonly (readonly Place[])[], merged: readonly Json[]): string[] {
+  const movers = lists.filter((list) => list.some(({ move }) => move?.source));
+  if (movers.length < 2) return [];
+  const places = new Map(merged.map((id, at) => [canonicalJson(id), at]));
+  const keysOf = (list: readonly Place[]): string[] => list.map(({ key }) => key);
+  const unseenIn = (list: readonly Place[], [other]: readonly Place[]): Place[] =>
+    list.filter(({ move, isLeft }) => move?.source && !isLeft && !hasSeen(other as Place, move.born));
+  const isSwap = ({ move }: Place): boolean => move !== undefined && !sameMarks(move.born, move.changed);
+  return movers.flatMap((one) =>
+    movers.flatMap((another) => {
+      const moves = unseenIn(one, another);
+      if (!moves.some(isSwap)) return [];
+      const own = movedIn(keysOf(one), keysOf(moves));
+      const other = movedIn(keysOf(another), keysOf(unseenIn(another, one)));
+      return moves.filter(isSwap).flatMap(({ key }) => reversedSwap(key, own, other, places));
+    }),
   );
 }
 
@@ -167,10 +194,12 @@ function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (ke
  *
  * A place is dropped if another side has seen it, and has then moved the element elsewhere (`isLeft`). A place that
  * comes from swapping two neighbors loses against any longer move. A writer who turns `a b` into `b a` may have moved
- * either element, so it is not certain that this one was meant.
+ * either element, so it is not certain that this one was meant. But it does not lose if the element is among the
+ * `disputed` ones, whose swaps would be reversed.
  */
-function contendersAmong(places: readonly Place[]): Place[] {
+function contendersAmong(places: readonly Place[], disputed: readonly string[]): Place[] {
   const standing = places.filter(({ isLeft }) => !isLeft).sort((a, b) => a.side.at.stamp - b.side.at.stamp);
+  if (disputed.includes((places[0] as Place).key)) return standing;
   const isCertain = ({ label, move, isCarried }: Place): boolean =>
     standing.some((other) => other.label !== label && (isCarried || !hasSeen(other, move?.changed ?? NO_MARKS)));
   const labels = standing.filter(isCertain).map(({ label }) => label);

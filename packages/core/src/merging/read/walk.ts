@@ -18,9 +18,11 @@ import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
 import { haveOtherIds } from "./derived-values.js";
 import { carriedAncestor } from "./earlier.js";
-import { isJsonNumber, sameJson, type Json } from "../values/json.js";
+import { byChanges, mayHideChanges, partsInDoubt } from "./equal-changes.js";
+import { isJsonList, isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
+import type { RivalMoves } from "./rival-moves.js";
 import { carriedBy, carriesAny, isEditedCandidate, marksOfChanges, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
@@ -29,9 +31,10 @@ import { boundOf, leafOf, type ChangeNode, type PathEntry, type CarriedConflict 
 import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
 import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
-import { interleaved, isKeyed, putTogether, type Parts, type Shape } from "../values/shapes.js";
-import { hasSeen, hasUnseenEntry, isCarrier, isReadAs05, type Level, type Side, type MergePath } from "./merge-path.js";
+import { interleaved, isKeyed, putTogether, stepTo, type Parts, type Shape } from "../values/shapes.js";
+import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type MergePath } from "./merge-path.js";
 import type { MergeOptions, OpenPath, Place } from "../types.js";
+import { hasReplacement } from "./replacements.js";
 
 /** The result of merging one path. */
 export interface Outcome {
@@ -45,6 +48,7 @@ export interface Outcome {
 
 export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> {
   readonly ancestors: Ancestors;
+  readonly rivalMoves: RivalMoves | undefined;
   /** Whether the versions are plain text, and not JSON. The rule `text` then applies by default. */
   readonly isText: boolean;
   /** Whether to also build the merged value's change record, which a write that follows the merge needs. */
@@ -100,13 +104,28 @@ export class Walk {
    */
   merge(path: MergePath, taking: readonly Side[], isSifted = false): Outcome {
     const sides = this.#dropSuperseded(path, taking, isSifted);
+    const moved = this.options.rivalMoves?.areWithin(sides) ? this.#mergeMoved(path, taking, sides) : undefined;
+    if (moved !== undefined) return moved;
     const [first] = sides as [Side];
     if (sides.length === 1) return this.#take(path, sides);
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
-    // Equal values need no merge, unless they may contain a counter: two writers may each have changed 10 to 9.
-    if (isEqual && !path.trail.rules.maySum) return this.#take(path, sides);
+    // Equal values need no merge, unless they may stand for different changes: two writers may each have changed 10 to 9.
+    if (isEqual && !path.trail.rules.maySum && !mayHideChanges(sides)) return this.#take(path, sides);
     const contest = { path, sides, isEqual, isSifted };
     return this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
+  }
+
+  /**
+   * Merges a path at or above an element that writers have moved to different lists. The merge must go down to that
+   * element, even where only one side has changed anything, and report a conflict there.
+   */
+  #mergeMoved(path: MergePath, taking: readonly Side[], sides: readonly Side[]): Outcome | undefined {
+    const contest = { path, sides, isEqual: false, isSifted: false };
+    const merge = (): readonly Side[] =>
+      this.#mergeSequences(contest, sequenceGroups(sides, path.trail, this.#ruleAt(path)));
+    const rivals = this.options.rivalMoves?.conflictAt(path, sides, merge);
+    if (rivals !== undefined) return this.#ask(path, rivals, "conflict", [...new Set([...sides, ...rivals])]);
+    return this.#mergeByParts({ ...contest, sides: taking }) ?? this.#mergeByParts(contest);
   }
 
   #mergeAsOneValue(contest: Contest): Outcome {
@@ -116,6 +135,7 @@ export class Walk {
     return (
       this.#followOpenConflict(contest, sequences) ??
       this.#addUp(contest) ??
+      (contest.isEqual ? this.#mergeEqual(contest, judge, sequences) : undefined) ??
       this.#dropUnchanged(contest, judge) ??
       this.#applyRuleOrAsk(path, sides, judge, this.#mergeSequences(contest, sequences))
     );
@@ -165,7 +185,8 @@ export class Walk {
     const { rule } = path.trail.rules;
     const mayPart = !sides.some(isCarrier) || (!isSifted && (rule === "set" || typeof rule === "object"));
     const shape = sides[0]?.at.isWhole === true || !mayPart ? undefined : path.shapeOf(sides);
-    return shape === undefined || haveOtherIds(path, sides, shape) ? undefined : this.#mergeParts(path, sides, shape);
+    if (shape === undefined || haveOtherIds(path, sides, shape) || hasReplacement(path, sides, shape)) return undefined;
+    return this.#mergeParts(path, sides, shape);
   }
 
   /**
@@ -186,9 +207,8 @@ export class Walk {
   /**
    * Step 4 of merging a path. If the path is a counter, this adds up the sides' increments, so that each counts once.
    *
-   * If it is no counter, or cannot be added up, and all sides have the same value, that value is the result. But equal
-   * counters may stand for different increments: two writers may each have changed 10 to 9. If that cannot be ruled
-   * out, they are reported as a conflict.
+   * Equal counters that cannot be added up may still stand for different increments: two writers may each have changed
+   * 10 to 9. If that cannot be ruled out, they are reported as a conflict.
    */
   #addUp({ path, sides, isEqual }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -199,9 +219,22 @@ export class Walk {
     const sum = isCounter && !sides.some(isCarrier) ? summed(path, sides, this.options.ancestors) : undefined;
     if (sum !== undefined)
       return this.#made(rule === "count" ? String(sum.value) : sum.value, sides, { tally: sum.tally });
-    if (!isEqual) return undefined;
-    const isInDoubt = isCounter && (carriesUnknown(sides) || this.#mayHideChanges(path, sides));
-    return isInDoubt ? this.#ask(path, sides, "unknown") : this.#take(path, sides);
+    const isInDoubt = isEqual && isCounter && (carriesUnknown(sides) || this.#mayHideIncrements(path, sides));
+    return isInDoubt ? this.#ask(path, sides, "unknown") : undefined;
+  }
+
+  /**
+   * The last step for sides that all have the same value. That value is the result, unless the sides have reached it by
+   * different changes. Elements that each has added to a list are then all kept, and anything else is a conflict.
+   */
+  #mergeEqual(contest: Contest, judge: Judge, sequences: readonly SequenceGroup<Side>[]): Outcome {
+    const { path, sides } = contest;
+    const value = sides[0]?.at.value;
+    if (!mayHideChanges(sides)) return this.#take(path, sides);
+    const left = isJsonList(value) ? this.#mergeSequences(contest, sequences) : sides;
+    if (left.some(({ at }) => !sameJson(at.value, value))) return this.#applyRuleOrAsk(path, sides, judge, left);
+    const groups = byChanges(path, left);
+    return groups.length > 1 ? this.#ask(path, left, "conflict", sides, groups) : this.#take(path, sides);
   }
 
   /**
@@ -292,7 +325,7 @@ export class Walk {
     const merged = alikeAmong(path, sides)
       .map((group) => this.#mergeGroup(path, group, 0))
       .flatMap(({ side, open }) => (open.length === 0 ? side : []));
-    const isSum = path.trail.rules.rule === "sum" && !isReadAs05(path) && !sides.some(isCarrier);
+    const isSum = path.trail.rules.rule === "sum" && !sides.some(isCarrier);
     const group = isSum ? sides.filter(({ at }) => isJsonNumber(at.value)) : [];
     const sum = group.length > 1 && group.length < sides.length && summed(path, group, this.options.ancestors);
     if (sum) {
@@ -324,7 +357,7 @@ export class Walk {
    * example, two writers have each changed 10 to 9, and the right result is 8. That is ruled out if the sides have seen
    * each other's changes, or have resolved the same conflict with the same number.
    */
-  #mayHideChanges(path: MergePath, [first, ...others]: readonly Side[]): boolean {
+  #mayHideIncrements(path: MergePath, [first, ...others]: readonly Side[]): boolean {
     const { ancestors } = this.options;
     const one = first as Side;
     const isSettled = (other: Side): boolean =>
@@ -363,11 +396,14 @@ export class Walk {
 
   /**
    * Reports a conflict between `sides`, unless the option `choice` or `decide` picks a value. Some of `sides` may be
-   * results of partial merges. `all` has the original sides, from which the ancestor and the record are computed.
+   * results of partial merges. `all` has the original sides, from which the ancestor and the record are computed. Sides
+   * with equal values make one conflicting value, unless they are in different `groups`.
    */
-  #ask(path: MergePath, sides: readonly Side[], kind: OpenPath["kind"], all = sides): Outcome {
+  #ask(path: MergePath, sides: readonly Side[], kind: OpenPath["kind"], all = sides, groups = [sides]): Outcome {
     const { ancestors, decide, isRecorded, choice } = this.options;
-    const candidates = candidatesOf(sides, path.trail.hashing.text);
+    const candidates = groups
+      .flatMap((group) => candidatesOf(group, path.trail.hashing.text))
+      .sort((a, b) => a.stamp - b.stamp);
     const draft = candidates.findLast(({ value }) => value !== undefined)?.value;
     if (candidates.length === 1 && sides !== all) return this.#made(draft, all);
     const carried = carriedAt(all);
@@ -405,13 +441,15 @@ export class Walk {
       orders = [keysOf(draft), ...orders];
       nodes.set(ORDER, node);
     }
-    const maySum = path.trail.rules.maySum;
+    const visitsAll = path.trail.rules.maySum || this.options.rivalMoves?.areWithin(sides) === true;
+    const isInDoubt = visitsAll ? undefined : partsInDoubt(sides, levels);
     const values: [string, Json][] = [];
     const drafts: [string, Json][] = [];
     for (const key of interleaved(orders)) {
       const last = parts.at(-1)?.get(key);
       let outcome = plain(last, undefined);
-      if (maySum || !parts.every((each) => sameJson(each.get(key), last, this.#unequal))) {
+      const isEqual = !visitsAll && parts.every((each) => sameJson(each.get(key), last, this.#unequal));
+      if (!isEqual || (last !== undefined && isInDoubt?.(path.trail.below(stepTo(shape, key, last)).token) === true)) {
         // Skip an ID that no version has an element for. It can come from the list's order, if a caller has resolved a
         // conflict about the order with that ID in it.
         if (parts.every((each) => !each.has(key))) continue;

@@ -8,6 +8,7 @@ import type { MergeVersion } from "../types.js";
 import { checksumOf } from "./checksum.js";
 import { check, Decoder } from "./decoder.js";
 import { Encoder } from "./encoder.js";
+import { PLACED } from "./intents.js";
 import { NO_MARKS } from "./marks.js";
 import { asRevision1, GONE_MAX, originOf, type Provenance, type Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
@@ -44,6 +45,8 @@ const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
 const COUNT = 32;
 const NAME = 64;
+/** The run has a `source`. Releases before 0.7 ignore this flag, and their writes drop it. */
+const SOURCE = 128;
 
 /**
  * An annex stores each provenance with the path of its list or text. The fields that release 0.5 has added (revision 2
@@ -51,6 +54,8 @@ const NAME = 64;
  * release 0.4 skips it.
  */
 const REVISION_2 = "+2";
+/** In the same way, a third provenance has the arrivals and computations of a list, if there are any (intents.ts). */
+const NOTES = "+3";
 
 /**
  * An annex also stores which write last moved each element of a list with ids, in the form of a provenance. Each
@@ -98,6 +103,8 @@ export function encodeAnnex(
   for (const { tokens, provenance } of found.sort((a, b) => a.provenance.runs.length - b.provenance.runs.length)) {
     writeProvenance(writer, encoder, tokens.at(-1) === ORDER ? [...tokens, MOVES] : tokens, asRevision1(provenance));
     if (provenance.revision === 2) writeProvenance(writer, encoder, [REVISION_2], additionsOf(provenance));
+    const notes = notesOf(provenance);
+    if (notes !== undefined) writeProvenance(writer, encoder, [NOTES], notes);
     if (writer.length + TAIL_BYTES > room) break;
     end = writer.length;
   }
@@ -145,12 +152,13 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
   while (reader.remaining > 0) {
     const tokens = Array.from({ length: reader.count() }, () => reader.string());
     if (tokens.at(-1) === MOVES) tokens.pop();
-    const isAddition = tokens[0] === REVISION_2;
-    if (!isAddition) node = tokens.reduce<ChangeNode | undefined>((at, token) => at?.children?.get(token), root);
+    const extended = tokens[0] === REVISION_2 ? withAdditions : tokens[0] === NOTES ? withNotes : undefined;
+    if (extended === undefined)
+      node = tokens.reduce<ChangeNode | undefined>((at, token) => at?.children?.get(token), root);
     const { forgotten } = decoder;
     const read = readProvenance(reader, decoder);
     if (node?.entry === undefined) continue;
-    const provenance = isAddition ? node.entry.provenance && withAdditions(node.entry.provenance, read) : read;
+    const provenance = extended ? node.entry.provenance && extended(node.entry.provenance, read) : read;
     // A provenance identifies each item by the exact dot of the write that inserted it. If the version's vector clock
     // was pruned and has lost one of these dots, the decoder substitutes a later dot, and counts that in `forgotten`.
     // The identities are then wrong, so the provenance is dropped, and the next write starts a new one.
@@ -243,6 +251,31 @@ function withAdditions(provenance: Provenance, additions: Provenance): Provenanc
   return { ...provenance, revision: 2, reordered: additions.since, runs };
 }
 
+/**
+ * Packs the notes that need more than a flag into a made-up provenance, with one run for each run that has such a note.
+ * Its `index` is the number of that run, its `count` the `source`, and its `name` the name of the computation.
+ */
+function notesOf({ runs: all }: Provenance): Provenance | undefined {
+  const runs: Run[] = [];
+  for (let at = 0; at < all.length; at++) {
+    const { source, computedBy } = all[at] as Run;
+    if (source > PLACED || computedBy !== 0)
+      runs.push({ ...originOf(NO_MARKS, at), name: computedBy, count: source || 1 });
+  }
+  if (runs.length === 0) return undefined;
+  return { revision: 1, since: NO_MARKS, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+}
+
+function withNotes(provenance: Provenance, notes: Provenance): Provenance {
+  const runs = [...provenance.runs];
+  for (const { index, name: computedBy, count } of notes.runs) {
+    const run = runs[index];
+    check(run !== undefined);
+    runs[index] = { ...run, source: run.source && count, computedBy };
+  }
+  return { ...provenance, runs };
+}
+
 function writeProvenance(writer: Writer, encoder: Encoder, tokens: readonly string[], provenance: Provenance): void {
   const { since, isExact, lineEnds, gone, runs } = provenance;
   writer.uvarint(tokens.length);
@@ -256,7 +289,8 @@ function writeProvenance(writer: Writer, encoder: Encoder, tokens: readonly stri
   for (const run of runs) {
     const { index, count } = run;
     const marked = MARKED.reduce((flags, name, bit) => flags | (run[name].length > 0 ? 1 << bit : 0), 0);
-    writer.u8(marked | (index === 0 ? 0 : INDEX) | (count === 1 ? 0 : COUNT) | (run.name === 0 ? 0 : NAME));
+    const numbered = (index === 0 ? 0 : INDEX) | (count === 1 ? 0 : COUNT) | (run.name === 0 ? 0 : NAME);
+    writer.u8(marked | numbered | (run.source === 0 ? 0 : SOURCE));
     for (const name of MARKED) if (run[name].length > 0) encoder.marks(run[name]);
     if (index !== 0) writer.uvarint(index);
     if (count !== 1) writer.uvarint(count);
@@ -288,6 +322,8 @@ function readProvenance(reader: Reader, decoder: Decoder): Provenance {
       changed,
       gap,
       disputed,
+      source: flags & SOURCE ? PLACED : 0,
+      computedBy: 0,
       count,
     });
   }

@@ -10,7 +10,7 @@ import { compareDots, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { coversAll, OWN, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
-import type { Assignment, Tally, Total } from "./record.js";
+import type { Assignment, AssignmentKind, Tally, Total } from "./record.js";
 
 /**
  * A put that has overwritten a counter is encoded like one more running total of that counter. To tell it from a real
@@ -22,14 +22,16 @@ const UNUSED_CHAINS = 1 << 20;
  * if concurrent puts have all set the counter to the same number, so a few are enough.
  */
 const MARKS_MAX = 16;
+/** The kinds of put, by the sum of the total that stands for one. */
+const KINDS = [undefined, "creation", "replacement"] as const;
 
 /**
  * The tally for a counter that a put has overwritten without reading it. It has no increments, and only names that put,
  * by its dot (`marks`) and timestamp. If the entry of an object or a list has this tally, it says that the put has
  * overwritten every counter inside that has no entry of its own.
  */
-export function assignedTally(marks: Marks, stamp: number): Tally {
-  return { base: marks, totals: [], assigned: { marks, stamp } };
+export function assignedTally(marks: Marks, stamp: number, kind?: AssignmentKind): Tally {
+  return { base: marks, totals: [], assigned: kind ? { marks, stamp, kind } : { marks, stamp } };
 }
 
 /**
@@ -42,13 +44,15 @@ export function unseenAssignment({ assigned }: Tally, clock: VersionVector): Ass
 
 export function joinAssignments(a: Assignment | undefined, b: Assignment | undefined): Assignment | undefined {
   if (a === undefined || b === undefined) return a ?? b;
-  return { marks: unionOf([a.marks, b.marks]).slice(-MARKS_MAX), stamp: Math.max(a.stamp, b.stamp) };
+  const joined = { marks: unionOf([a.marks, b.marks]).slice(-MARKS_MAX), stamp: Math.max(a.stamp, b.stamp) };
+  const kind = KINDS.find((each) => each && (a.kind === each || b.kind === each));
+  return kind ? { ...joined, kind } : joined;
 }
 
 /**
  * The running totals to encode for a counter. Release 0.2 has no field for a put that has overwritten the counter
- * (`assigned`). So that put is encoded as one more total, with the sum 0 and an actor that cannot be real. That way
- * release 0.2 can read the record, and passes the put on when it writes.
+ * (`assigned`). So that put is encoded as one more total, with an actor that cannot be real. Its sum tells the
+ * kind of the put.
  */
 export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
   if (assigned === undefined || assigned.marks === OWN) return totals;
@@ -56,7 +60,7 @@ export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
   const more = marks.map((dot) => ({
     dot: withChainShifted(dot, UNUSED_CHAINS),
     from: dot.n,
-    sum: 0,
+    sum: KINDS.indexOf(assigned.kind),
     stamp,
     receipts: NO_RECEIPTS,
   }));
@@ -78,7 +82,8 @@ export function tallyOfStored(base: Marks, stored: readonly Total[], clock: Vers
   for (const total of stored) {
     const dot = total.dot.actor.chain < UNUSED_CHAINS ? undefined : withChainShifted(total.dot, -UNUSED_CHAINS);
     if (dot === undefined) totals.push(total);
-    else if (clock.covers(dot)) assigned = joinAssignments(assigned, { marks: [dot], stamp: total.stamp });
+    else if (clock.covers(dot))
+      assigned = joinAssignments(assigned, assignedTally([dot], total.stamp, KINDS[Number(total.sum)]).assigned);
   }
   return { base, totals, assigned };
 }

@@ -13,7 +13,7 @@
  *
  * A write that resolves the conflict (a decision) has only the first earlier value: "open" with B1 and C1.
  */
-import type { Json } from "../values/json.js";
+import { sameJson, type Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 import {
@@ -39,6 +39,8 @@ export interface Carried {
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
+  /** Whether the conflict is between equal values that stand for different changes (read/equal-changes.ts). */
+  readonly isEqual: boolean;
   /**
    * The value that the path had before the conflict, as the record stores it. `{ kind: "open" }` means that it is not
    * known.
@@ -55,6 +57,9 @@ interface At {
 export const CANDIDATE_MARKS_MAX = 8;
 
 const OPEN: Kept = { kind: "open" };
+/** The numbers by which a carried entry tells a conflict of the kind `unknown`, and one between equal values. */
+const UNKNOWN = 0;
+const EQUAL = 1;
 
 /**
  * Creates the change record's entry for a conflicting value that a write stores again, to keep the conflict open. Such
@@ -67,13 +72,14 @@ const OPEN: Kept = { kind: "open" };
 export function carriedEntry(
   { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
   value: Json | undefined,
-  kind: OpenPath["kind"],
+  question: OpenPath,
   ancestor: Kept = OPEN,
 ): PathEntry {
   const isAbsent = value === undefined;
   const place = origin.findIndex(({ actor }) => actor.instance === setter);
+  const kind = question.kind === "unknown" ? UNKNOWN : hasEqualValues(question) ? EQUAL : undefined;
   const earlier = [
-    { since: edited === undefined ? marks : OWN, kept: OPEN, at: kind === "unknown" ? 0 : undefined },
+    { since: edited === undefined ? marks : OWN, kept: OPEN, at: kind },
     { since: origin, kept: ancestor, at: place < 0 ? undefined : place },
   ];
   const removals = isAbsent || typeof value === "object" ? OWN : NO_MARKS;
@@ -106,8 +112,13 @@ export function carriedBy(entry: PathEntry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
   const setter = second.since[second.at ?? Infinity]?.actor.instance;
-  const kind = first.at === undefined ? "conflict" : "unknown";
-  return { since: first.since, origin: second.since, setter, kind, ancestor: second.kept };
+  const kind = first.at === UNKNOWN ? "unknown" : "conflict";
+  return { since: first.since, origin: second.since, setter, kind, isEqual: first.at === EQUAL, ancestor: second.kept };
+}
+
+/** Whether the conflict is between equal values, such as two updates that have each turned 10 into 9. */
+export function hasEqualValues({ candidates }: OpenPath): boolean {
+  return candidates.length > 1 && candidates.every(({ value }) => sameJson(value, candidates[0]?.value));
 }
 
 /** Whether the entry carries a candidate that was edited while its conflict was open. */

@@ -5,6 +5,7 @@ import { annexBytes, attachProvenances, encodeAnnex, type WriterSpan } from "./a
 import { checksumOf } from "./checksum.js";
 import { readCompact, writeCompact } from "./compact.js";
 import { Decoder } from "./decoder.js";
+import { hasEarlierValue } from "./earlier-values.js";
 import { Encoder, ownReceiptOf, type Measures } from "./encoder.js";
 import { hasName, NO_RECEIPTS, joined } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
@@ -27,6 +28,26 @@ const CHECK_BYTES = 4;
  * shorter record, decoding everything is faster.
  */
 const SKIMMED_BYTES_MIN = 512;
+
+/**
+ * What a record tells of the values that its version no longer has:
+ * - `nothing`.
+ * - `names`: it names removed members or elements, and has no earlier value.
+ * - `values`: it may have earlier values, as all records of releases before 0.7 may.
+ */
+export type Disclosure = "nothing" | "names" | "values";
+
+/**
+ * A record states its {@link Disclosure} after its receipts, so that a read need not decode it. A receipt ends with a
+ * digit, and all releases stop searching the receipts at two zeros.
+ */
+const DISCLOSURES: Readonly<Record<Disclosure, Uint8Array>> = {
+  nothing: /* @__PURE__ */ Uint8Array.of(0, 0),
+  names: /* @__PURE__ */ Uint8Array.of(0, 0, 2),
+  values: NO_RECEIPTS,
+};
+/** A record of this size has room only for the entry of a creation, so it needs no statement. */
+const BARE_BYTES_MAX = 20;
 
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
@@ -68,20 +89,39 @@ export function encodeRecord(
 
 /**
  * Completes the encoded `record` of the tree `root` by prepending two parts: the receipts of its counters' increments,
- * in the order in which the totals are encoded, and its annex, which has the writers' names and the provenances.
+ * in the order in which the totals are encoded, and its annex, which has the writers' names and the provenances. Between
+ * them it states the record's {@link Disclosure}. `undecoded` is that of the entries which were copied without decoding.
  */
 export function withFront(
   root: ChangeNode,
   record: Uint8Array,
   writers: readonly WriterSpan[],
   { valueBytes, text }: Omit<Encoding, "newest">,
+  undecoded: Disclosure = "nothing",
 ): Uint8Array {
   const parts: Uint8Array[] = [];
-  eachDecodedEntry(root, ({ tally }) => {
+  let disclosure = undecoded;
+  eachDecodedEntry(root, (entry) => {
+    const { tally, isAbsent, isShallow } = entry;
     if (tally !== undefined) parts.push(...tally.totals.map(({ receipts }) => receipts), ownReceiptOf(tally));
+    if (hasEarlierValue(entry)) disclosure = "values";
+    else if (disclosure === "nothing" && (isAbsent || isShallow === true)) disclosure = "names";
   });
-  parts.push(encodeAnnex(root, writers, annexBytesMax(valueBytes, record.length + RECEIPTS_AT), text));
-  return inFrontOf(record, parts);
+  const stated = record.length > BARE_BYTES_MAX ? DISCLOSURES[disclosure] : NO_RECEIPTS;
+  const room = annexBytesMax(valueBytes, record.length + RECEIPTS_AT + stated.length);
+  const annex = encodeAnnex(root, writers, room, text);
+  return inFrontOf(record, [...parts, annex.length > 0 ? DISCLOSURES[disclosure] : stated, annex]);
+}
+
+export function disclosureOf(changes: Uint8Array | undefined): Disclosure {
+  if (changes === undefined || changes.length <= BARE_BYTES_MAX) return "nothing";
+  const last = beforeAnnex(changes).at(-1);
+  return last === 0 ? "nothing" : last === 2 ? "names" : "values";
+}
+
+function beforeAnnex(changes: Uint8Array | undefined): Uint8Array {
+  const front = frontOf(changes);
+  return front.length === 0 ? front : front.subarray(0, front.length - annexBytes(front));
 }
 
 function inFrontOf(record: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
@@ -97,8 +137,8 @@ function frontOf(changes: Uint8Array | undefined): Uint8Array {
 
 /** The bytes of all receipts in an encoded change record. They let a retried increment be recognized. */
 export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
-  const front = frontOf(changes);
-  return front.length === 0 ? front : front.subarray(0, front.length - annexBytes(front));
+  const bytes = beforeAnnex(changes);
+  return bytes.length === 0 ? bytes : bytes.subarray(0, bytes.length - DISCLOSURES[disclosureOf(changes)].length);
 }
 
 export function annexIn(changes: Uint8Array | undefined): Uint8Array {
@@ -115,7 +155,7 @@ export function withoutAnnex<V extends MergeVersion>(version: V): V {
   const receipts = receiptsIn(changes);
   const { length } = annexIn(changes);
   if (changes === undefined || length === 0) return version;
-  return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + receipts.length + length), [receipts]) };
+  return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + frontOf(changes).length), [receipts]) };
 }
 
 /** Whether one of these versions has already applied an increment of the write with the idempotency key `name`. */

@@ -16,6 +16,7 @@ import type { PathRule } from "../values/rules.js";
 import type { Shape } from "../values/shapes.js";
 import { birthOf, bornAt } from "./births.js";
 import { isEditedCandidate } from "./carried.js";
+import { ARRIVED, noteOf, withNote } from "./intents.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally } from "./record.js";
@@ -166,7 +167,10 @@ export class Cursor {
 export function entryFrom({ entry }: Above): PathEntry {
   const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";
-  if (isCreated) return { ...entry, earlier: earlier.slice(0, 1) };
+  if (isCreated) {
+    const created = { ...entry, earlier: earlier.slice(0, 1) };
+    return noteOf(entry) === ARRIVED ? withNote(created, undefined) : created;
+  }
   return { ...boundOf(marks, NO_MARKS, stamp), earlier: bornAt(birthOf(entry)) };
 }
 

@@ -29,6 +29,7 @@ import { ABSENT, NO_EARLIER } from "./record.js";
 import type { ChangeNode, Copy, Earlier, PathEntry, Kept, KeptValue, Tally, Total } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 import { withOwnCounted } from "./tally.js";
+import { kindOfPut } from "../../versions/creation-stamp.js";
 
 const PAST_MARKS_MAX = 256;
 
@@ -176,7 +177,7 @@ export class Decoder {
     const tally = tallyOfStored(base, totals, this.version.clock);
     if (own !== "") return withOwnCounted(tally, decimalOf(own), receipt, this.version);
     const isAssigned = base === this.own && forgotten === this.forgotten && totals.length === 0;
-    return isAssigned ? assignedTally(base, this.version.stamp) : tally;
+    return isAssigned ? assignedTally(base, this.version.stamp, kindOfPut(this.newest)) : tally;
   }
 
   #receipts(): Uint8Array {

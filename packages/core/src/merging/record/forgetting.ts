@@ -9,7 +9,7 @@
  * The record now says that B1 may have changed anything but `/b`. A merge may report a needless conflict because of
  * that, but it cannot overlook the change.
  */
-import { birthOf, bornAt, isBirth } from "./births.js";
+import { birthOf, bornAt } from "./births.js";
 import { carriedBy } from "./carried.js";
 import { MARKS_MAX, NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, type ChangeNode, type Earlier, type PathEntry } from "./record.js";
@@ -117,17 +117,6 @@ export function withoutValues(entry: PathEntry): PathEntry {
     entry,
     carriedBy(entry) ? [first, { ...(second as Earlier), kept: first.kept }] : bornAt(birthOf(entry)),
   );
-}
-
-/**
- * Drops the earlier values from all entries of a change record, in place. This is for a bucket whose setting `changes`
- * says to keep no old values. It also drops those that earlier writes have stored while the setting allowed it.
- */
-export function forgetValues(node: ChangeNode): void {
-  const { entry } = node;
-  if (entry?.earlier.some(({ kept }) => kept.kind !== "absent" && kept.kind !== "open" && !isBirth(kept)) === true)
-    node.entry = withoutValues(entry);
-  node.children?.forEach(forgetValues);
 }
 
 /**

@@ -11,6 +11,7 @@
  */
 import { u32At } from "../../base/bytes.js";
 import { formatDot } from "../../versions/actor.js";
+import type { RecordOptions } from "../types.js";
 import { checksumOf } from "./checksum.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
 
@@ -78,6 +79,14 @@ export interface Origin {
    * Invariant: the write that stores such an item again puts its own dot into `changed`.
    */
   readonly disputed: Marks;
+  /**
+   * How the item came to its place (intents.ts): `PLACED` if a writer has added it, or has moved it within the list. A
+   * higher number identifies an element that has arrived from another list. It is 0 if the item came with an assignment
+   * of the list, is a line of a text, or was written by a release before 0.7.
+   */
+  readonly source: number;
+  /** If the write in `changed` has computed the element from its old content: that write's name (intents.ts). Else 0. */
+  readonly computedBy: number;
 }
 
 /** Consecutive items that differ only in their index, which rises by one from each to the next. */
@@ -127,7 +136,17 @@ export interface Provenance {
 }
 
 export function originOf(born: Marks, index: number): Origin {
-  return { born, index, name: 0, firstBorn: undefined, changed: NO_MARKS, gap: NO_MARKS, disputed: NO_MARKS };
+  return {
+    born,
+    index,
+    name: 0,
+    firstBorn: undefined,
+    changed: NO_MARKS,
+    gap: NO_MARKS,
+    disputed: NO_MARKS,
+    source: 0,
+    computedBy: 0,
+  };
 }
 
 /**
@@ -180,11 +199,14 @@ export function hashOf(text: string): number {
 
 /**
  * Sets the `name` of each item that the write being recorded has inserted, so that a merge can recognize the same
- * insertion from another attempt. The name is taken from `receipt`, an ID that all attempts of the write share.
+ * insertion from another attempt. The name is taken from an ID that all attempts of the write share.
  */
-export function withName(provenance: Provenance | undefined, receipt: Uint8Array | undefined): Provenance | undefined {
-  if (provenance === undefined || receipt === undefined) return provenance;
-  const name = u32At(receipt, 0);
+export function withName(
+  provenance: Provenance | undefined,
+  { receipt, writeId = receipt }: Pick<RecordOptions, "receipt" | "writeId">,
+): Provenance | undefined {
+  if (provenance === undefined || writeId === undefined) return provenance;
+  const name = u32At(writeId, 0);
   const isInserted = ({ born, name: own, disputed }: Run): boolean =>
     born === OWN && own === 0 && disputed.length === 0;
   return { ...provenance, runs: provenance.runs.map((run) => (isInserted(run) ? { ...run, name } : run)) };
@@ -196,19 +218,21 @@ export function withName(provenance: Provenance | undefined, receipt: Uint8Array
  */
 export function runsOf(items: readonly (Origin & Partial<Run>)[]): Run[] {
   const runs: (Origin & { count: number })[] = [];
-  for (const { born, index, name, firstBorn, changed, gap, disputed, count = 1 } of items) {
+  for (const { born, index, name, firstBorn, changed, gap, disputed, source, computedBy, count = 1 } of items) {
     const last = runs.at(-1);
     const continues =
       last !== undefined &&
       last.index + last.count === index &&
       last.name === name &&
+      last.source === source &&
+      last.computedBy === computedBy &&
       sameMarks(last.born, born) &&
       (last.firstBorn && firstBorn ? sameMarks(last.firstBorn, firstBorn) : last.firstBorn === firstBorn) &&
       sameMarks(last.changed, changed) &&
       sameMarks(last.gap, gap) &&
       sameMarks(last.disputed, disputed);
     if (continues) last.count += count;
-    else runs.push({ born, index, name, firstBorn, changed, gap, disputed, count });
+    else runs.push({ born, index, name, firstBorn, changed, gap, disputed, source, computedBy, count });
   }
   return runs;
 }

@@ -9,6 +9,8 @@
  *     ""         marks A1   earlier: absent
  *     /status    marks A3   earlier: "paid" since A2, and "new" since A1
  *
+ * The earlier values themselves are only kept in a few cases (earlier-values.ts).
+ *
  * `/total` has no entry, so the root's entry applies to it. In all examples, `A2` is a dot: event 2 of actor A.
  */
 import type { Dot } from "../../versions/actor.js";
@@ -169,12 +171,13 @@ export interface Earlier {
   readonly kept: Kept;
   /**
    * Normally this is set only if the path's last change has removed it. It is then the position that the removed
-   * element or member had in its list or object.
+   * element or member had in its list or object. After any other change, it may hold a note (intents.ts).
    *
    * The entry of a carried conflicting value reuses the field to store two details of its conflict (`carriedEntry` in
    * carried.ts). Such an entry always has two `Earlier` objects:
    * - In the first, the field gives the kind of conflict. Undefined means that concurrent writes are known to have
-   *   changed the path. 0 means that the versions differ, but it is not known which of them changed it.
+   *   changed the path. 0 means that the versions differ, but it is not known which of them changed it. 1
+   *   means that the writes have made different changes with equal results.
    * - In the second, `since` lists the writes that set the conflicting value, and the field is an index into that list.
    *   It selects the dot whose node is reported as having set the value. Undefined means that this node is not known.
    */
@@ -258,12 +261,20 @@ export interface Tally {
 }
 
 /**
+ * - `creation`: the writer had found the key absent. It may then have counted from a start value that the node does not
+ *   know, so an equal number of a concurrent writer may stand for a second change (I1684).
+ * - `replacement`: a plain put has met a document that it had not read (read/replacements.ts).
+ */
+export type AssignmentKind = "creation" | "replacement";
+
+/**
  * The last put that has overwritten a counter without reading it. If several concurrent puts have set the counter to
  * the same number, `marks` has the dot of each, and `stamp` is the newest of their timestamps.
  */
 export interface Assignment {
   readonly marks: Marks;
   readonly stamp: number;
+  readonly kind?: AssignmentKind | undefined;
 }
 
 /** The sum of one actor's changes of a counter, from its event `from` up to and including `dot`. */
@@ -280,6 +291,8 @@ export interface Total {
 }
 
 export const ABSENT: Kept = { kind: "absent" };
+/** Stands for an earlier value that is not kept. It is no JSON, so all releases read it as a value that is not known. */
+export const FORGOTTEN = { kind: "plain", json: "?" } as const;
 export const NO_EARLIER: readonly Earlier[] = [];
 
 export function leafOf(entry: PathEntry): ChangeNode {
@@ -309,15 +322,6 @@ export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS)
  */
 export function sealedIn(kept: Kept): Sealed[] {
   return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
-}
-
-/**
- * Applies `change` to each part of an earlier value that is stored in sealed (unreadable) form: the value itself, or
- * lines of a text.
- */
-export function withSealed(kept: Kept, change: (sealed: Sealed) => Sealed): Kept {
-  if (kept.kind !== "lines") return kept.kind === "sealed" ? change(kept) : kept;
-  return { kind: "lines", lines: kept.lines.map((line) => (line.kind === "sealed" ? change(line) : line)) };
 }
 
 /** Calls `visit` for the entries at and below a node. */

@@ -1,8 +1,8 @@
 /**
- * Stores an earlier value so that one version alone does not reveal it (decision 62). The version keeps a digest, which
- * recognises the value in a sibling, and a secret share: one point on a line whose height at 0 is the value (Shamir,
- * "How to share a secret", 1979). The slope is a hash of the value. So two writers that replace the same value get
- * points on the same line without knowing of each other, and a merge of their versions can recover the ancestor.
+ * Reads the *sealed* earlier values in the records of releases before 0.7. Such a value is stored as a digest, which
+ * recognises it in a sibling, and a secret share: one point on a line whose height at 0 is the value (Shamir, "How to
+ * share a secret", 1979). The slope is a hash of the value, so two writers that replaced the same value have points on
+ * the same line.
  *
  * With ordinary integers, for the value 7 and the slope 3:
  *
@@ -14,18 +14,14 @@
  */
 import { Writer, equalBytes, u32At } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
-import { canonicalJson, parseJson, printJson, type Json } from "../values/json.js";
+import { canonicalJson, parseJson, type Json } from "../values/json.js";
 import type { Hashing } from "../types.js";
 import type { Sealed } from "./record.js";
 
 export const DIGEST_BYTES = 8;
 
-/**
- * Sealing a value needs two keyed hashes of it: the digest, and the slope of the line on which its secret shares lie
- * (Shamir's scheme). These are their keys. They are not secret, and only make the two hashes independent of each other.
- */
+/** The key of the keyed hash that makes digests. It is not secret. */
 const DIGEST_KEY = /* @__PURE__ */ Uint8Array.of(1);
-const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
 const scratch = /* @__PURE__ */ new Uint8Array(4096);
 
 /** The text as UTF-8. The result may be in a shared buffer, so it is valid only until the next call. */
@@ -35,39 +31,7 @@ export function bytesOf(source: string, { text }: Hashing): Uint8Array {
 }
 
 export function digestOf(value: Json, salt: string, hashing: Hashing): Uint8Array {
-  return digestOfCanonical(canonicalJson(value), salt, hashing);
-}
-
-export function digestOfCanonical(canonical: string, salt: string, hashing: Hashing): Uint8Array {
-  return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonical, hashing)).slice(0, DIGEST_BYTES);
-}
-
-/**
- * Stores a value so that it cannot be read from the result alone: as a digest, and one of the two secret shares that
- * are needed to recover it. `x` returns the share's x coordinate, which must not be 0, and should differ between
- * writers. A value of more than `charsMax` characters gets only the digest.
- */
-export function seal(value: Json, salt: string, hashing: Hashing, x: () => number, charsMax: number): Sealed {
-  const { keyedHash } = hashing;
-  const canonical = canonicalJson(value);
-  const salted = bytesOf(salt + canonical, hashing);
-  const digest = keyedHash(DIGEST_KEY, salted).slice(0, DIGEST_BYTES);
-  if (canonical.length > charsMax) return { kind: "sealed", digest, share: undefined };
-
-  const key = keyedHash(SLOPE_KEY, salted);
-  // The secret share is computed from the value's JSON, four bytes at a time, and an incomplete group at the end is
-  // left out. Three added spaces, which JSON ignores, make sure that only padding is lost that way.
-  const bytes = bytesOf(`${typeof value === "object" ? printJson(value) : canonical}   `, hashing);
-  const share = new Writer(noText, bytes.length + 4);
-  const point = x();
-  share.u32(point);
-  let slopes = key;
-  for (let at = 0; at + 4 <= bytes.length; at += 4) {
-    const place = at % key.length;
-    if (place === 0) slopes = keyedHash(key, Uint8Array.of(at >>> 24, at >>> 16, at >>> 8, at));
-    share.u32(u32At(bytes, at) ^ multiply(point, u32At(slopes, place)));
-  }
-  return { kind: "sealed", digest, share: share.take() };
+  return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonicalJson(value), hashing)).slice(0, DIGEST_BYTES);
 }
 
 /**

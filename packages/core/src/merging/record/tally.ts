@@ -170,8 +170,13 @@ export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
  * If both versions were set to the same number, that counts as one put, and the increments of both are added to the
  * number. There is an exception if one version has only the put, and its timestamp is later than increments in the
  * other version. The put may have been meant to undo those increments, so that is a conflict.
+ *
+ * So is a creation with another number than 0: two first votes look exactly like two equal start values.
  */
 export function besideAssignment(a: Counter, b: Counter): Decimal | undefined {
+  const mayHaveCounted = (own: Counter, { clock }: Counter): boolean =>
+    unseenAssignment(own.tally, clock)?.kind === "creation" && startOf(own) !== 0;
+  if (mayHaveCounted(a, b) || mayHaveCounted(b, a)) return undefined;
   for (const [{ tally, value }, other] of [
     [a, b],
     [b, a],

@@ -1,17 +1,16 @@
 /**
- * A path as change records see it: its merge rules, its token, and whether its earlier values may stay readable
- * (decision 62).
+ * A path as change records see it: its merge rules and its token (decision 62).
  *
  * A *token* is the name of a child node in a change record: the name of an object's member, or the ID of a list
- * element. The record keeps the token even after that member or element is removed from the value. So a name or ID that
- * could be a secret is replaced by its digest, written as `#<digest>`.
+ * element. Some are stored as a digest, written as `#<digest>`. That hides nothing that can be guessed, so readers do not
+ * get the tokens of removed paths at all (copies/for-readers.ts).
  *
  * ```
  * path              last token
  * /status           status
  * /lines/sku=pen    "pen"
  * /lines/sku=A-17   #<digest>, because the id is neither a short word nor a small number
- * /password         password, but its earlier values are always sealed
+ * /password         password
  * /password/old     #<digest>, because it is below a name that suggests a secret
  * ```
  */
@@ -28,9 +27,8 @@ import { digestOf } from "./sealing.js";
 /** The reserved child name (token) under which a change record keeps the entry for the order of a list with ids. */
 export const ORDER = "#";
 
-// A change record keeps the names of object members and the IDs of list elements even after their removal, so it stores
-// those that could be secrets only as digests. These patterns decide which ones stay readable. A record's children are
-// looked up in their stored form, so changing a pattern needs a new version of the record's format.
+// These patterns decide which tokens are digests. A record's children are looked up in their stored form, so the
+// patterns are part of the format, and must not change.
 const SECRET_NAME =
   /pass|pwd|secret|token|key|auth(?!or)|credential|session|cookie|salt|hash|seed|pin(?!g)|otp|code|cv[cv]|card|ssn|iban|private|answer|phrase/i;
 const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
@@ -109,15 +107,6 @@ export class Trail {
   }
 
   /**
-   * Whether a record may by default keep `value` readable as an earlier value of this path. That is so for a small,
-   * guessable value under a name that does not suggest a secret. The root never qualifies: only the key's name could
-   * show that the whole value is a secret, and that name is not known here.
-   */
-  isOrdinary(value: Json): boolean {
-    return this.parent !== undefined && isOrdinaryValue(value) && !this.#isSecret;
-  }
-
-  /**
    * The salt for the digest and the secret share of the value that the writes `since` set at this path. Writers that
    * replace that same value get the same salt, so their shares fit together. Any other path or write gives a different
    * salt.
@@ -132,7 +121,7 @@ export class Trail {
   }
 }
 
-function hiddenToken(key: string, hashing: Hashing): string {
+export function hiddenToken(key: string, hashing: Hashing): string {
   if (recent.by !== hashing.keyedHash || recent.tokens.size === RECENT.countMax)
     recent = { by: hashing.keyedHash, tokens: new Map() };
   const token = recent.tokens.get(key) ?? `#${encodeBase64url(digestOf(key, "", hashing))}`;
@@ -148,10 +137,7 @@ export function nameOfToken(token: string): string | undefined {
   return token.startsWith("#") ? undefined : token;
 }
 
-/**
- * Whether the value consists only of small numbers, short words and the like. A digest would not hide such a value,
- * because it can be guessed.
- */
+/** Whether an ID consists only of small numbers, short words and the like, and so is its own token. */
 function isOrdinaryValue(value: Json): boolean {
   if (typeof value === "string") return ORDINARY_WORDS.test(value) && !SECRET_NAME.test(value);
   if (typeof value === "number" || value instanceof JsonNumber) return ORDINARY_NUMBER.test(String(value));

@@ -109,7 +109,8 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
       if (element.members.push({ item, version }) === 1 && byLabel.get(labelOf(item))?.push(element) === undefined)
         byLabel.set(labelOf(item), [element]);
       const past = { firstBorn: insertionOf(item), changed: marksOf(item, version), disputed: item.disputed };
-      return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past });
+      const { source, computedBy } = item;
+      return itemOf(item, { ...originOf(NO_MARKS, element.index), ...past, source, computedBy });
     });
   });
   return versions.map((version, at) => {

@@ -14,7 +14,7 @@
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { originOf, type Provenance } from "../record/provenance.js";
 import type { MarkedCandidate } from "../record/record.js";
-import { hasChangesOfRival, hasEveryChange } from "../values/containment.js";
+import { countsOf, hasChangesOfRival, hasEveryChange } from "../values/containment.js";
 import type { Json } from "../values/json.js";
 import type { RulesAt } from "../values/rules.js";
 import { afterEdit, likeness, type Edited } from "./edits.js";
@@ -66,8 +66,9 @@ export function afterDispute(
   all: readonly MarkedCandidate[],
   write: DisputedWrite,
 ): AfterDispute {
-  const [own, ...rivals] = disputing(shown, all);
+  const [own, ...others] = disputing(shown, all);
   const edit = new DisputedEdit(own, write);
+  const rivals = others.map((rival) => edit.withoutRemoved(rival));
   const staying = write.decides ? [] : rivals.filter((rival) => !edit.takesOver(rival));
   const places = new Set([own, ...staying].flatMap(({ disputes }) => [...disputes.keys()]));
   const open = new Set([...places].filter((place) => staying.some((rival) => edit.stillDisputes(rival, place))));
@@ -112,6 +113,25 @@ class DisputedEdit {
     const disputed = [...shown.disputes.values()].flat();
     const replaced = disputed.filter((item) => (this.#became.get(item) ?? item).key !== item.key);
     this.#replaced = new Set(replaced.flatMap((item) => [item, this.#became.get(item) as Item]).map(idOf));
+  }
+
+  /**
+   * A conflict about the position of a list element has that element in one dispute of the shown value, and in another
+   * of the rival. If the write removes the element, this takes it out of the rival too.
+   */
+  withoutRemoved(rival: Disputing): Disputing {
+    if (this.write.kind === "text") return rival;
+    const removed = [...this.shown.disputes].flatMap(([place, items]) => {
+      const theirs = keysOfItems(rival.disputes.get(place) ?? []);
+      return keysOfItems(items.filter((item) => !this.#became.has(item) && !theirs.includes(item.key)));
+    });
+    const left = countsOf(removed);
+    const isKept = ({ key }: Item): boolean => {
+      const count = left.get(key) ?? 0;
+      left.set(key, count - 1);
+      return count <= 0;
+    };
+    return { ...rival, disputes: new Map([...rival.disputes].map(([place, items]) => [place, items.filter(isKept)])) };
   }
 
   differsFrom({ disputes }: Disputing, place: number): boolean {
@@ -223,8 +243,10 @@ class DisputedEdit {
       //
       // This proof does not count if the rival has fewer lines in this dispute than the written text. The rival may
       // then have removed a whole line that the written text still has, and comparing words would not notice that.
+      // Nor does it count without the ancestor, which alone tells whether the rival has removed a word.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
+        this.write.ancestor !== undefined &&
         (rival.disputes.get(place)?.length ?? 0) >= left.length &&
         ["", textOf(known)].every((since) => hasEveryChange(since, rivalText, written));
       return hasAll || this.#bringsOver(textOf(ancestors), rivalText, [textOf(shown), written]);

@@ -3,14 +3,17 @@
  * content is not enough: two sales of a pen are two sales. Only these count once:
  *
  * - the items that two attempts of one write have inserted, for example on both sides of a network partition;
- * - two concurrent series of insertions at one position that are equal as a whole, as in git.
+ * - an element that two writers have each moved into this list from the same other one;
+ * - two concurrent series of insertions at one position that are equal as a whole, unless a writer has added them as new
+ *   elements (record/intents.ts). That leaves the lines of a text, as in git, and lists that were assigned.
  *
- * In these two examples, the last line is the merged result:
+ * In these two examples of a text, the last line is the merged result:
  *
  *     Ada   x y       Ada   x y
  *     Bob   x y       Bob   x z
  *           x y             x y x z
  */
+import { PLACED } from "../record/intents.js";
 import { coversAll, hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import type { Item, VersionSequence } from "./sequence.js";
@@ -23,7 +26,9 @@ type Versions = readonly VersionSequence[];
  * lines up one item across the versions.
  */
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
-  const named = slots.filter((slot) => !slot.isDisputed && slot.item !== undefined && slot.item.name !== 0);
+  const named = slots.filter(
+    (slot) => !slot.isDisputed && slot.item !== undefined && (slot.item.name !== 0 || slot.item.source > PLACED),
+  );
   // If a version has removed or replaced the item that one attempt inserted, the same item from another attempt must
   // not bring it back.
   const past = versions.map(pastOf);
@@ -35,7 +40,8 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
   const first = new Map<string, Slot[]>();
   let between: ReturnType<typeof othersBetween> | undefined;
   for (const slot of named.filter(isInsertion)) {
-    const name = `${tagOf(slot.item as Item)} ${slot.item?.key}`;
+    const item = slot.item as Item;
+    const name = `${item.source > PLACED ? item.source : tagOf(item)} ${item.key}`;
     const equal = first.get(name) ?? [];
     const other = equal.find((each) => areConcurrent(each, slot, versions));
     const others = other && (between ??= othersBetween(slots))(other, slot);
@@ -126,12 +132,18 @@ export function dropEqualRuns(near: readonly Slot[], versions: Versions): void {
       const a = runOf(other, one);
       const b = runOf(one, other);
       const isPair = (slot: Slot, at: number): boolean =>
-        slot.item?.key === b[at]?.item?.key && areConcurrent(slot, b[at] as Slot, versions);
+        mayBeOne(slot.item, b[at]?.item) && areConcurrent(slot, b[at] as Slot, versions);
       if (a.length !== b.length || a.length === 0 || !a.every(isPair)) continue;
       const [first, second] = (a[0] as Slot).id < (b[0] as Slot).id ? [a, b] : [b, a];
       for (const [at, slot] of first.entries()) join(slot, second[at] as Slot, slot);
     }
   }
+}
+
+/** Whether two inserted items are equal, and no writer has added one of them as an element of its own. */
+function mayBeOne(a: Item | undefined, b: Item | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return a.key === b.key && (a.source + b.source === 0 || tagOf(a) === tagOf(b));
 }
 
 export function isInsertion({ item, items, isDisputed }: Slot): boolean {

@@ -33,6 +33,9 @@ export interface Edited extends Sequence {
   readonly placed: number;
 }
 
+/** For an element that a write replaces: the name of the write if it has computed the new content, and otherwise 0. */
+type Computing = (old: Json, next: Json) => number;
+
 /**
  * Limits the search for which new item replaces which old one between two unchanged items. With more possible pairs
  * than this, the items are simply paired in their order.
@@ -51,6 +54,7 @@ export function provenanceAfter(
   old: Cursor,
   next: Json | undefined,
   rule: PathRule | undefined,
+  computing?: Computing,
 ): Provenance | undefined {
   const kind = sequenceKind(next, rule);
   if (kind === undefined || kind !== sequenceKind(old.value, rule)) return undefined;
@@ -60,7 +64,7 @@ export function provenanceAfter(
   const before = sequenceAt(trail, old);
   const contents = contentsOf(next);
   if (isTupleChange(before.items, contents)) return undefined;
-  const after = afterEdit(before, contents, kind);
+  const after = afterEdit(before, contents, kind, kind === "list" ? computing : undefined);
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
 }
 
@@ -95,18 +99,20 @@ export function sequenceAt(trail: Trail, at: Cursor): Sequence {
  * The provenance of a list that this write has created. The elements count as appended to an empty list, so a merge
  * joins them with those of a concurrent creation.
  *
- * `since` has the dots of any earlier writes that left the path without a list, such as a delete. Each element's tag is
- * the number `name` plus its index. A merge recognizes by the tags that a retry has inserted the same elements again
- * (`Origin.name`).
+ * `since` has the dots of any earlier writes that left the path without a list, such as a delete.
  */
-export function provenanceOfAppended(list: Json, since: Marks, name: number): Provenance {
+export function provenanceOfAppended(list: Json, since: Marks): Provenance {
   const { length } = list as readonly Json[];
-  const appended = length === 0 ? [] : [{ ...originOf(OWN, 0), name, count: length }];
+  const appended = length === 0 ? [] : [{ ...originOf(OWN, 0), count: length }];
   const runs = [...appended, { ...originOf(NO_MARKS, 0), count: 1 }];
   return { revision: 2, since, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
 }
 
-export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind): Edited {
+export function afterEdit(old: Sequence, next: readonly Content[], kind: SequenceKind, computing?: Computing): Edited {
+  const withContent = (item: Item, content: Content): Item =>
+    item.key === content.key
+      ? itemOf(content, item)
+      : itemOf(content, { ...item, changed: OWN, computedBy: computing?.(item.value, content.value) ?? 0 });
   const { staying, moved = new Map<number, number>() } = compared(old.items, next, kind);
   const sources = new Set(moved.values());
   const places = staying.slice();
@@ -165,10 +171,6 @@ function compared(
   const staying = matched(before, after);
   const slots = matchedByPlaces(before, after, staying);
   return slots ? { staying: slots } : { staying, moved: movesIn(old, after, staying) };
-}
-
-function withContent(item: Item, content: Content): Item {
-  return itemOf(content, item.key === content.key ? item : { ...item, changed: OWN });
 }
 
 /**

@@ -123,7 +123,8 @@ export function mergedSides<S extends Sided>(
     const holder = sides[variant.holder] as S;
     const { node, entry, marks, stamp, above } = holder.at;
     const own = node?.children === undefined ? entry : boundOf(marks, marks, stamp);
-    const at = new Cursor(variant.value, leafOf({ ...own, provenance: provenanceOf(variant) }), above);
+    const provenance = variant.isRivalOrder === true ? undefined : provenanceOf(variant);
+    const at = new Cursor(variant.value, leafOf({ ...own, provenance }), above);
     return { ...holder, at, group: sides };
   });
 }

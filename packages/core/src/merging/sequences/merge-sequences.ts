@@ -9,9 +9,11 @@
  *     results          oat milk    RICE   figs
  *                      soy milk    RICE   figs
  */
+import { UNNAMED } from "../record/intents.js";
 import { coversAll, NO_MARKS, sameMarks, unionOf } from "../record/marks.js";
 import { GONE_MAX } from "../record/provenance.js";
 import type { Json } from "../values/json.js";
+import { rivalOrders } from "./dropped-moves.js";
 import { dropEqualRuns, dropRepeatedWrites, isInsertion } from "./duplicates.js";
 import { keysOfItems, lineEndOf, marksOf, undisputed, valueOf } from "./sequence.js";
 import type { Item, Sequence, SequenceKind, VersionSequence } from "./sequence.js";
@@ -25,6 +27,11 @@ export interface Variant extends Sequence {
    * disputed items from one of the merged versions, and this is that version's index.
    */
   readonly holder: number;
+  /**
+   * Set for a conflicting order that readers are not shown. Its items get no identities, because the next merge would
+   * then put each element into one place again, and so end the conflict.
+   */
+  readonly isRivalOrder?: boolean;
 }
 
 /**
@@ -46,8 +53,8 @@ type Part = Item | Alternative[];
  * Merges the versions of a list or a text item by item. Returns one result if the merge is clean, and otherwise one for
  * each conflicting value. `versions` must be sorted from the oldest change to the newest, and the results are too.
  *
- * Returns undefined if the versions' records contradict each other, or if an element has a counter (`hasCounter`) and
- * the result would miss an increment.
+ * Returns undefined if the versions' records contradict each other, or if the result would miss a change, because
+ * two writers have computed the same element from one old one. `hasCounter` finds such elements if they have no notes.
  */
 export function mergeSequences(
   versions: readonly VersionSequence[],
@@ -56,9 +63,7 @@ export function mergeSequences(
 ): Variant[] | undefined {
   const slots = slotsOf(versions);
   const revision = versions.some((each) => each.revision === 2) ? 2 : 1;
-  const missesIncrement = (slot: Slot): boolean =>
-    isChangedTwice(slot) && hasCounter?.(slot.item?.value ?? null) === true;
-  if (slots === undefined || (hasCounter && revision === 2 && slots.some(missesIncrement))) return undefined;
+  if (slots === undefined || (revision === 2 && slots.some((slot) => missesChange(slot, hasCounter)))) return undefined;
   dropRepeatedWrites(slots, versions);
   for (const near of insertionsIn(slots, versions)) {
     dropEqualRuns(near, versions);
@@ -70,17 +75,29 @@ export function mergeSequences(
   const isByBlocks = kind === "text" || revision === 1;
   if (isByBlocks) widenDisputes(slots, versions);
   if (revision === 2) for (const slot of slots) if (slot.isDisputed) catchUp(slot);
-  return variantsOf(partsOf(slots, versions, isByBlocks), versions, kind, revision);
+  const variants = variantsOf(partsOf(slots, versions, isByBlocks), versions, kind, revision);
+  const [only] = variants as [Variant];
+  const orders = variants.length === 1 ? rivalOrders(versions, only.items) : [];
+  return orders.length === 0
+    ? variants
+    : orders.map(([holder, items], at) => {
+        return { ...only, holder, items, value: valueOf(items, kind), isRivalOrder: at < orders.length - 1 };
+      });
 }
 
 /**
- * Whether concurrent writes have each changed the item, and have arrived at the same content. That is normally no
- * conflict. But if the item contains a counter, keeping that content would lose an increment: two writers may each have
- * changed 10 to 9.
+ * Whether concurrent writes have each computed the item, and have arrived at the same content. Keeping that content
+ * would lose one of the changes: two writers may each have changed 10 to 9.
  */
-function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
-  const changed = standing.flatMap((at) => (items[at]?.disputed.length === 0 ? [items[at].changed] : []));
-  return !isDisputed && changed.some((marks) => !sameMarks(marks, changed[0] ?? marks));
+function missesChange({ items, standing, isDisputed }: Slot, hasCounter?: (element: Json) => boolean): boolean {
+  if (isDisputed || standing.length < 2) return false;
+  const all = standing.flatMap((at) => (items[at]?.disputed.length === 0 ? items[at] : []));
+  const areTwo = (a: Item, b: Item): boolean => {
+    if (sameMarks(a.changed, b.changed)) return false;
+    if (a.computedBy === 0 || b.computedBy === 0) return hasCounter?.(a.value) === true;
+    return a.computedBy !== b.computedBy || a.computedBy === UNNAMED;
+  };
+  return all.some((a) => all.some((b) => areTwo(a, b)));
 }
 
 /**

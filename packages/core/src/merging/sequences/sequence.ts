@@ -66,9 +66,9 @@ export function contentsOf(value: Json | undefined): Content[] {
 
 export function itemOf(
   { key, value }: Content,
-  { born, index, name, firstBorn, changed, gap, disputed }: Origin,
+  { born, index, name, firstBorn, changed, gap, disputed, source, computedBy }: Origin,
 ): Item {
-  return { key, value, born, index, name, firstBorn, changed, gap, disputed };
+  return { key, value, born, index, name, firstBorn, changed, gap, disputed, source, computedBy };
 }
 
 /**
@@ -114,10 +114,10 @@ export function sequenceOf(contents: readonly Content[], provenance: Provenance 
   if (provenance === undefined || itemCount(provenance) !== contents.length) return undefined;
   const { revision, since, isExact, lineEnds, reordered, gone, runs } = provenance;
   const items: Item[] = [];
-  for (const { born, index, name, firstBorn, changed, gap, disputed, count } of runs) {
+  for (const { born, index, name, firstBorn, changed, gap, disputed, source, computedBy, count } of runs) {
     for (let at = 0; at < count; at++) {
       const { key, value } = contents[items.length] as Content;
-      items.push({ key, value, born, index: index + at, name, firstBorn, changed, gap, disputed });
+      items.push({ key, value, born, index: index + at, name, firstBorn, changed, gap, disputed, source, computedBy });
     }
   }
   return { revision, since, isExact, lineEnds, reordered, gone, items };

@@ -82,26 +82,19 @@ export function patchTypeFor(text: string): PatchType {
   return VERBS.some(isOperation) ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE;
 }
 
-/** Whether a merge patch is something other than an object. By RFC 7396 it then replaces the whole value. */
-export function replacesWhole(text: string): boolean {
-  const parsed = /^\s*\{/.test(text) ? undefined : parseJson(text);
-  return parsed?.ok === true && !isJsonObject(parsed.value);
-}
-
 /**
- * Checks a patch that came without a content type, and that would replace the whole value (see {@link replacesWhole}).
- * Returns a sentence that says why this is probably a mistake, or undefined if it may be intended. `old` is the key's
- * present value as JSON, if it has one.
+ * By RFC 7396, a merge patch that is not an object replaces the whole value. Its sender has hardly meant that if it is
+ * a JSON Patch, or if `old` is an object, so such a patch is refused (I1740). Returns the reason, or undefined.
  */
-export function replacementProblem(text: string, old: string | undefined): string | undefined {
-  const parsed = parseJson(text);
-  const patch = parsed.ok ? parsed.value : null;
+export function replacementProblem(patch: Patch, old: Json | undefined): string | undefined {
+  if (patch.type !== MERGE_PATCH_TYPE || isJsonObject(patch.value)) return undefined;
+  const { value } = patch;
   const isStep = (each: Json): boolean => isJsonObject(each) && "op" in each && "path" in each;
   const advice = 'name the fields to change, as in {"title":"b"}';
-  if (isJsonList(patch) && patch.length > 0 && patch.every(isStep))
+  if (isJsonList(value) && value.length > 0 && value.every(isStep))
     return `the patch is a JSON Patch (RFC 6902), which Kvorum does not apply, and would become the whole value: ${advice}`;
-  if (old === undefined || !/^\s*\{/.test(old)) return undefined;
-  return `the patch is ${kindOf(patch)}, and would replace the whole object: ${advice}, or use put`;
+  if (!isJsonObject(old)) return undefined;
+  return `the patch is ${kindOf(value)}, and would replace the whole object: ${advice}, or use put`;
 }
 
 /**
@@ -116,8 +109,6 @@ export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: strin
     if (rule === needed) continue;
     if (isWholeRule(rule))
       return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, but the rule "whole" covers that path: set the value instead, or remove that rule`;
-    // The message tells the user to add this rule to the bucket's existing ones. All merge rules are one setting, so
-    // setting it to only this rule would delete the others.
     const command = bucketCommand(bucket, `--merge ${quoted(`${path}=${needed}`)}`);
     const advice = `add ${JSON.stringify({ [path]: needed })} to the rules in the bucket's setting "merge", as ${command} does`;
     return `"${verb}" needs the merge rule "${needed}" at ${JSON.stringify(path)}, so that concurrent changes add up: ${advice}`;

@@ -2,25 +2,42 @@
 import { sharedLimits } from "../../base/limits.js";
 import { namesOfPointer, type PathStep } from "./paths.js";
 
-export const mergeRuleNames = [
-  "ask",
-  "newest",
-  "max",
-  "min",
-  "union",
-  "set",
-  "sum",
-  "text",
-  "whole",
-  "attributes",
-] as const;
+interface Traits {
+  /** Whether concurrent changes of one value are a conflict, and are neither combined nor decided by the rule. */
+  readonly asks: boolean;
+  /** Whether the rule also holds for the paths below its own that have none. */
+  readonly isInherited: boolean;
+  /** The kind of value without which the rule has no effect. */
+  readonly needs: "a number" | "a string" | "an array" | undefined;
+}
+
+/** The rules that have a name. What each makes of concurrent values is in read/combining.ts. */
+const RULES = {
+  ask: { asks: true, isInherited: false, needs: undefined },
+  newest: { asks: false, isInherited: true, needs: undefined },
+  max: { asks: false, isInherited: true, needs: undefined },
+  min: { asks: false, isInherited: true, needs: undefined },
+  union: { asks: false, isInherited: false, needs: "an array" },
+  set: { asks: false, isInherited: false, needs: "an array" },
+  sum: { asks: false, isInherited: false, needs: "a number" },
+  text: { asks: false, isInherited: false, needs: "a string" },
+  whole: { asks: true, isInherited: false, needs: undefined },
+  attributes: { asks: false, isInherited: false, needs: undefined },
+} as const satisfies Record<string, Traits>;
+
+export const mergeRuleNames = Object.keys(RULES) as readonly (keyof typeof RULES)[];
+
+/** Undefined for a rule that is an object, and for the internal ones. */
+export function traitsOf(rule: PathRule | undefined): Traits | undefined {
+  return typeof rule === "string" ? (RULES as Partial<Record<string, Traits>>)[rule] : undefined;
+}
 
 /**
  * Says how concurrent changes of one path are merged. `{ by }` names the field that identifies the elements of a list.
  * `whole` treats an object or a list as one indivisible value, inside which no other rule applies. `{ whole: "newest"
  * }` does the same, and resolves conflicts in favor of the newest value.
  */
-export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string } | { readonly whole: "newest" };
+export type MergeRule = keyof typeof RULES | { readonly by: string } | { readonly whole: "newest" };
 
 /** Formats a rule in the syntax of the command line, such as `sum`, `by:sku` or `whole:newest`. */
 export function mergeRuleText(rule: PathRule): string {
@@ -33,6 +50,11 @@ export function isWholeRule(rule: PathRule | undefined): boolean {
 
 export function isKeyedRule(rule: PathRule | undefined): rule is { readonly by: string } {
   return typeof rule === "object" && "by" in rule;
+}
+
+/** Whether concurrent changes of one value are a conflict under this rule, and are not combined or decided by it. */
+export function asksAbout(rule: PathRule | undefined): boolean {
+  return rule === undefined || traitsOf(rule)?.asks === true || isKeyedRule(rule);
 }
 
 export function takesNewest(rule: PathRule | undefined): boolean {
@@ -49,14 +71,12 @@ export type MergeRules = Readonly<Record<string, MergeRule>>;
  * The bucket setting `changes`: what a version's change record keeps of the values that its write has replaced. A merge
  * uses them as the common ancestor (decision 62).
  *
- * - `digests`, the default: small numbers and short words are kept as they are. Other values might be secrets, and are
- *   kept as sealed values: a digest and a secret share. One version alone does not reveal such a value, but two
- *   concurrent versions that have both replaced it do.
+ * - `paths`, the default: the record says which paths changed. It has a replaced value only for a counter, and for a
+ *   write that is known to be concurrent with another (record/earlier-values.ts).
  * - `values`: all replaced values are kept as they are.
- * - `paths`: the record only says which paths changed.
  * - `off`: versions have no change record.
  */
-export const changesSettings = ["digests", "values", "paths", "off"] as const;
+export const changesSettings = ["paths", "values", "off"] as const;
 export type ChangesSetting = (typeof changesSettings)[number];
 
 /** Validates merge rules from a user. Returns an error message, or undefined if they are valid {@link MergeRules}. */
@@ -98,7 +118,7 @@ function inheritedFrom(rule: PathRule | undefined, step: PathStep): PathRule | u
   if (rule === "attributes") return "typed";
   if (rule === "typed")
     return typeof step === "string" && Object.hasOwn(BELOW_TYPE, step) ? BELOW_TYPE[step] : undefined;
-  return rule === "newest" || rule === "max" || rule === "min" ? rule : undefined;
+  return traitsOf(rule)?.isInherited === true ? rule : undefined;
 }
 
 interface Pattern {

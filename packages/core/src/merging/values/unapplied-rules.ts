@@ -8,7 +8,7 @@
  */
 import { isJsonList, isJsonNumber, isJsonObject, type Json } from "./json.js";
 import { namesOfPointer, pointerOf } from "./paths.js";
-import { isKeyedRule, isWholeRule, mergeRuleText, RulesAt } from "./rules.js";
+import { isKeyedRule, isWholeRule, mergeRuleText, RulesAt, traitsOf } from "./rules.js";
 import type { MergeRule, MergeRules, PathRule } from "./rules.js";
 import { takeApart } from "./shapes.js";
 
@@ -88,7 +88,7 @@ function placeIn({ names }: Declared, depth: number): string {
  * such a value they always are.
  */
 function holdsInsideOneValue(rule: MergeRule): boolean {
-  return rule === "ask" || rule === "whole";
+  return traitsOf(rule)?.asks === true;
 }
 
 function obstacleIn(value: Json, rule: PathRule | undefined): Obstacle | undefined {
@@ -136,10 +136,11 @@ function valueProblem(declared: Declared, value: Json, all: readonly Declared[])
           all.some((each) => each.names.length > names.length),
         ))) &&
     `the value there is not ${kind}; store ${kind}, or give that path another rule`;
-  if (rule === "sum") return !isJsonNumber(value) && needs("a number");
-  if (rule === "text") return typeof value !== "string" && needs("a string");
-  if (rule !== "set" && rule !== "union" && !isKeyedRule(rule)) return false;
-  if (!isJsonList(value)) return needs("an array");
+  const needed = isKeyedRule(rule) ? "an array" : traitsOf(rule)?.needs;
+  if (needed === undefined) return false;
+  if (needed === "a number") return !isJsonNumber(value) && needs(needed);
+  if (needed === "a string") return typeof value !== "string" && needs(needed);
+  if (!isJsonList(value)) return needs(needed);
   if (rule === "set" || value.length === 0) return false;
   const hasIds = takeApart([value], rule) !== undefined;
   if (rule !== "union") return !hasIds && lacksIds(place, rule);

@@ -14,7 +14,6 @@
  *
  * The two names do not conflict, because the change records show that "nib" has replaced "pen".
  */
-import type { OlderRelease } from "../../base/document-action.js";
 import { applyAnswers } from "../values/answers.js";
 import { printJson, type Json } from "../values/json.js";
 import { mergeForWrite } from "../read/merge.js";
@@ -28,10 +27,9 @@ import { copyOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } f
 import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges, recordedWith } from "./recording.js";
-import { translated } from "./older-clients.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { inSameOrder } from "../values/shapes.js";
-import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
+import type { MergeVersion, RecordOptions } from "../types.js";
 import { bytesOfText, contentOf } from "../record/contents.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
@@ -42,12 +40,6 @@ export interface BesideOptions extends RecordOptions, Meaning {
    * the writer was not shown. This encodes the values of those further versions. The default is compact JSON.
    */
   readonly encode?: (value: Json) => Uint8Array;
-  /**
-   * Set if the writer's client is from an older release. A client merges siblings itself, and an older one may have
-   * shown its user a different value than this node's merge gives. The write's changes are then found by comparing the
-   * written value with what that release shows.
-   */
-  readonly olderRelease?: OlderRelease | undefined;
 }
 
 /**
@@ -68,19 +60,13 @@ export function besideConflicts(
     const { value, contentType } = written;
     return [{ value, contentType, changes: recordChanges(read, written, rules, options) }];
   }
-  if (options.olderRelease !== undefined) {
-    const { versions: base, value, decided } = translated(options.olderRelease, versions, after.value, rules, options);
-    const bytes = value === after.value ? written.value : bytesOfText(printJson(value, after.source), text);
-    const decides = (question: OpenPath): boolean => decided.has(question.path) || options.decides?.(question) === true;
-    return besideConflicts(base, { ...written, value: bytes }, rules, { ...options, decides, olderRelease: undefined });
-  }
 
   const trail = Trail.root(RulesAt.root(rules), options);
   const { draft } = merge;
   const node = withConflictsOfLists(trail, Cursor.root(draft, merge.node), after.value) as ChangeNode;
   const isRecorded = options.changes !== "off";
   const recorded = (version: Written, value: Json, carrying: Carrying, how: RecordOptions): Written => {
-    const recorder = new Recorder(version, how, false, carrying);
+    const recorder = new Recorder(how, false, carrying);
     const root = recordedWith(recorder, trail, Cursor.root(draft, copyOf(node)), value, how);
     return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
   };

@@ -3,6 +3,7 @@ import type { Computation } from "../../base/primitives.js";
 import { FIND_DISCARDS } from "./discards.js";
 import { EDIT_DOCUMENT } from "./document-edits.js";
 import { CHECK_PATCH, PATCH_VALUE, PATCH_VERSIONS, RECORD_CHANGES } from "./patching.js";
+import { MERGED_VALUE } from "./value-check.js";
 
 export const patchComputations: readonly Computation<unknown, unknown>[] = [
   CHECK_PATCH,
@@ -11,6 +12,7 @@ export const patchComputations: readonly Computation<unknown, unknown>[] = [
   RECORD_CHANGES,
   EDIT_DOCUMENT,
   FIND_DISCARDS,
+  MERGED_VALUE,
 ];
 
 /**

@@ -13,16 +13,16 @@
 import { assignedTally } from "../record/assignments.js";
 import { amountIn } from "../record/cursor.js";
 import { OWN, OWN_STAMP, type Marks } from "../record/marks.js";
-import { hashOf, withName } from "../record/provenance.js";
+import { withName } from "../record/provenance.js";
 import { ABSENT, leafOf, type ChangeNode, type Earlier, type PathEntry, type Tally } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { provenanceOfAppended } from "../sequences/edits.js";
 import { sequenceKind } from "../sequences/sequence.js";
 import type { RecordOptions } from "../types.js";
-import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
+import { isJsonList, isJsonNumber, isJsonObject, type Json } from "../values/json.js";
 import { stepTo, takeApart } from "../values/shapes.js";
 
-export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "hasNoContext" | "changes">;
+export type Counting = Pick<RecordOptions, "receipt" | "writeId" | "isIncremented" | "isBlind">;
 
 /**
  * The most lists that get a provenance when one write creates them. With a provenance, a new list can be merged with a
@@ -88,7 +88,7 @@ export function withLists(
     const apart = isJsonList(value) && value.length === 0 ? undefined : takeApart([value], trail.rules.rule);
     if (apart === undefined) {
       if (!isJsonList(value) || !isAppended(trail, value, options) || left-- <= 0) return node;
-      const provenance = withName(provenanceOfAppended(value, since, nameOf(value, options)), options.receipt);
+      const provenance = withName(provenanceOfAppended(value, since), options);
       return leafOf({ ...(node?.entry ?? inherited), provenance });
     }
     const {
@@ -118,18 +118,6 @@ function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Coun
   return (
     sequenceKind(list, trail.rules.rule) !== undefined && (isIncremented?.(trail.steps) ?? !list.some(isJsonNumber))
   );
-}
-
-/**
- * The number from which the tags of a new list's elements are computed, by adding each element's index (`Origin.name`).
- * A merge keeps elements with the same tag only once. The result 0 means that the number is derived from the write
- * itself as usual, so that only its retries get the same tags.
- *
- * For a put without a context, the number is a hash of the list, so concurrent puts of equal lists give one list. Two
- * sites can then each store the same initial list and edit it, without duplicating the elements.
- */
-function nameOf(list: readonly Json[], { hasNoContext, changes }: Counting): number {
-  return hasNoContext === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;
 }
 
 /**

@@ -10,34 +10,36 @@
  */
 import { equalBytes, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
-import type { DocumentAction, OlderRelease } from "../../base/document-action.js";
+import type { DocumentAction } from "../../base/document-action.js";
 import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
 import { syntaxErrorSuffix } from "../../base/json-syntax.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
-import { compareDots, formatDot, parseDot } from "../../versions/actor.js";
+import { compareDots, compareLifetimes, formatDot, parseDot } from "../../versions/actor.js";
 import { EMPTY_CONTEXT, hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
 import { racedAmong } from "../../versions/reading/conflict.js";
-import { compareAge, type Sibling } from "../../versions/sibling.js";
+import { compareAge, isExpired, type Sibling } from "../../versions/sibling.js";
 import { VersionVector } from "../../versions/version-vector.js";
 import { applyAnswers, type Answer } from "../values/answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showValues, type ShownDocument } from "../read/document.js";
 import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../values/json.js";
 import { migratedDepth, startAmong, startIn } from "./derived.js";
-import { editOfBase } from "./edit-of-base.js";
+import { editOfBase, withDerived } from "./edit-of-base.js";
 import { keptExpiry, type Expiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
-import { recordOfForgottenRead } from "./forgotten-reads.js";
-import { asReadBy } from "./older-clients.js";
+import { isOvertaken } from "./overtaken.js";
+import { recordOfForgottenRead, unreachedRead } from "./forgotten-reads.js";
 import { initialOfPatch, meaningOfPatch, patched } from "./patching.js";
+import { changesOfWrite } from "../record/earlier-values.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
 import type { OpenPath, Start } from "../types.js";
 import { bytesOfText, contentOf } from "../record/contents.js";
+import { checkJson } from "./value-check.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 import { areCarried } from "../read/waiting.js";
 
@@ -56,11 +58,7 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
    * It is a JSON list of both: the stored value, and the shown value that the writer has edited.
    */
   readonly start?: Uint8Array | undefined;
-  /** The release of the client, if it is an older one that merges siblings differently from this node. */
-  readonly olderRelease?: OlderRelease | undefined;
-  /**
-   * The document as the writer had read it, if an HTTP client has sent it along with the edited one (see `HttpEdit`).
-   */
+  /** The document as the writer had read it, if an HTTP client has sent it along with the edited one. */
   readonly base?: Uint8Array | undefined;
   readonly operation: Operation | undefined;
 }
@@ -92,7 +90,13 @@ const JSON_TYPE = "application/json";
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
 
 /** The options for a put without a context, which overwrites the document's counters and resolves all its conflicts. */
-const REPLACING = { isBlind: true, hasNoContext: true, decides: (): boolean => true };
+const REPLACING = { isBlind: true, hasNoContext: true, intent: "assign", decides: (): boolean => true } as const;
+
+const INTENTS: Partial<Record<DocumentAction, BesideOptions["intent"]>> = {
+  update: "compute",
+  patch: "assign",
+  decide: "assign",
+};
 
 export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
 const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
@@ -125,13 +129,23 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
 
 /**
  * Whether an update must be rejected because the key has a version that its writer has not read. The client then reads
- * again and repeats its change. For that reason only a first attempt is ever rejected. For a retry, an earlier attempt
- * may still take effect, on a slow replica or a fallback, and the change would then be applied twice (I621).
+ * again and repeats its change. For that reason a retry is normally merged instead: an earlier attempt may still take
+ * effect, on a slow replica or a fallback, and the change would then be applied twice (I621).
  */
-function hasLost({ argument, versions, seen, attempt }: Input): boolean {
-  return (
-    argument.action === "update" && attempt === "first" && versions.some(({ dot }) => !seen?.context.vector.covers(dot))
-  );
+function hasLost(input: Input): boolean {
+  const { argument, versions, seen, attempt } = input;
+  if (argument.action !== "update" || attempt !== "first") return false;
+  return versions.some(({ dot }) => !seen?.context.vector.covers(dot)) || wasDeletedSince(input);
+}
+
+/**
+ * Whether the document that the writer has read was deleted since, and its tombstone garbage collected. A quorum then
+ * has no trace of the writes in the writer's context. If the read is known to have had no value, or only values that
+ * have expired by now, no delete is needed to explain that.
+ */
+function wasDeletedSince({ seen, vector, isFromQuorum, nowMs }: Input): boolean {
+  if (seen === undefined || seen.context.vector.isEmpty || !vector.isEmpty || !isFromQuorum) return false;
+  return seen.versions === undefined || valuesOf(seen.versions).some((each) => !isExpired(each, nowMs));
 }
 
 /**
@@ -158,13 +172,28 @@ class Editor {
 
   constructor(
     private readonly input: Input,
-    { text, keyedHash, mergeText }: Primitives,
+    private readonly primitives: Primitives,
   ) {
+    const { text, keyedHash, mergeText } = primitives;
     this.#options = { text, keyedHash, mergeText, changes: input.changes };
   }
 
   update(): Versions {
-    return this.put();
+    return this.input.attempt === "retry" && this.#isOvertaken() ? UPDATE_LOST : this.put();
+  }
+
+  /** Whether the retry of an update is rejected like a first attempt that has missed a version (overtaken.ts). */
+  #isOvertaken(): boolean {
+    const { argument, versions, seen, rules, isFromQuorum, isSearchComplete } = this.input;
+    if (!isFromQuorum || !isSearchComplete || seen?.versions === undefined || seen.versions === versions) return false;
+    const written = this.#parsed(argument, "value");
+    if (!written.ok || argument.only !== undefined) return false;
+    return isOvertaken(
+      this.#show(seen.versions)?.value,
+      written.value,
+      this.#show(versions)?.value,
+      RulesAt.root(rules),
+    );
   }
 
   put(): Versions {
@@ -177,6 +206,8 @@ class Editor {
     if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
     const tooLarge = this.#sizeRefusal(value);
     if (tooLarge !== undefined) return tooLarge;
+    const checked = this.#check(content.value, value, seen === undefined ? [] : [seen.versions ?? [], versions]);
+    if (!checked.ok) return checked;
 
     const written = { value, contentType };
     // A put is blind if its value is not an edit of an earlier one. A blind put overwrites the document's counters and
@@ -189,6 +220,8 @@ class Editor {
     const expiry = isBlind ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
     const base = this.#seenBase() ?? this.#baseWithRivals();
+    const unreached = base === undefined ? unreachedRead(this.input, seen.context) : undefined;
+    if (unreached !== undefined) return unreached;
     const isCreation = base !== undefined && valuesOf(base.versions).length === 0;
     if (edited && !isCreation && !(base && sameJson(this.#show(base.versions)?.value, edited.value))) {
       if (base && argument.action === "update") return OTHER_BASE;
@@ -197,24 +230,27 @@ class Editor {
     }
     const initial = isCreation && first !== undefined ? ok({ value: first }) : this.#initialFor(base);
     if (!initial.ok) return initial;
-    const { olderRelease } = argument;
     const start =
       startIn(argument.start, this.#options.text) ?? startAmong(versions, seen.context.vector, rules, this.#options);
     const buried = base && typeof start === "object" ? this.#buriedBy(start, base, content.value) : undefined;
     if (buried !== undefined) return buried;
     const parsed = { bytes: value, value: content.value };
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease, parsed })
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, parsed })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Tag the version with the write's operation ID, so that only one is kept if a retry has created a second. Not if
     // the value may have counters: a later write may already include one attempt's increment in its number, and the
     // other attempt must stay visible to the merge, which uses the receipts of both to count the increment once.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
-    return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
+    // Write a garbage collected tombstone again, so that a late save conflicts with the delete as a prompt one does
+    // (I1685). It gets a context of its own, which keeps it out of the context of the response.
+    const isLate = argument.action === "put" && wasDeletedSince(this.input);
+    const before = isLate ? [{ value: undefined, replaces: { ...seen.context } }] : this.#mergedBefore(base);
+    return ok([...before, ...made.map((each) => ({ ...each, operation }))]);
   }
 
   patch(): Versions {
-    const { argument, versions } = this.input;
+    const { argument, versions, demands } = this.input;
     const base = this.#baseOf(versions);
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
@@ -222,7 +258,7 @@ class Editor {
     if (old === undefined && valuesOf(versions).length > 0) return NO_DOCUMENT;
     const patch = { type: argument.contentType as PatchType, bytes: argument.value };
     const valueBytesMax = editBytesMax(this.input.valueBytesMax, old?.bytes.length ?? 0);
-    const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
+    const result = patched({ patch, old, valueBytesMax, demands }, old?.value, this.primitives, !initial.value);
     if (!result.ok) return result;
     const meaning = old && base.versions.length > 1 ? meaningOfPatch(patch, old.value, this.#options.text) : undefined;
     const first = old === undefined ? initialOfPatch(patch, this.#options.text) : initial.value?.value;
@@ -260,8 +296,7 @@ class Editor {
     const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
     const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the conflicts have changed since that read; read again");
-    const merged = this.#asWriterReads(base.versions);
-    const shown = this.#show(merged);
+    const shown = this.#show(base.versions);
     if (shown === undefined) return fail("not-found", "the key has no document");
     const questions = new Map(shown.questions.map((question) => [question.path, question]));
     const answers: Answer[] = [];
@@ -290,24 +325,25 @@ class Editor {
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
-    const draft = removed.length === 0 ? shown.value : mergeVersions(merged, this.input.rules, this.#options).draft;
+    const draft =
+      removed.length === 0 ? shown.value : mergeVersions(base.versions, this.input.rules, this.#options).draft;
     for (const question of removed) if (!asked.has(question.path)) answers.push({ ...question, value: undefined });
     const value = applyAnswers(draft, answers);
     if (value === undefined) return fail("bad-parameter", "a resolution cannot remove the whole document: delete it");
     const bytes = bytesOfText(printJson(value, text.decode(shown.bytes, 0, shown.bytes.length)), text);
-    const { olderRelease } = this.input.argument;
+    const checked = this.#check(value, bytes, [base.versions, ...base.versions.map((each) => [each])]);
+    if (!checked.ok) return checked;
     const decides = ({ path, order }: OpenPath): boolean => asked.has(path) && !(endsDeletes && path === "" && order);
-    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides, olderRelease }));
+    return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides }));
   }
 
-  /**
-   * A client of an older Kvorum release merges siblings differently, so it may see different conflicts, and its
-   * resolution names the paths of those. This rewrites the versions so that this node's merge finds the same conflicts
-   * as that client. For a current client, they are returned unchanged.
-   */
-  #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
-    const { olderRelease } = this.input.argument;
-    return olderRelease === undefined ? versions : asReadBy(olderRelease, versions, this.#options);
+  /** `found` has each set of versions whose merged value the writer may have edited. */
+  #check(value: Json, bytes: Uint8Array, found: readonly (readonly Sibling[])[]): Outcome<undefined> {
+    const { demands } = this.input;
+    if (demands === undefined) return ok(undefined);
+    const source = this.#options.text.decode(bytes, 0, bytes.length);
+    const shown = () => found.map((each) => this.#show(each)).map((each) => each && { ...each, value: each.bytes });
+    return checkJson({ value, source }, demands, this.primitives, shown);
   }
 
   #parsed(written: Written, name: "value" | "base"): Outcome<Json> {
@@ -338,8 +374,13 @@ class Editor {
     const unseen = open?.questions.filter(({ candidates }) =>
       candidates.some(({ marks }) => !coversAll(vector, marks)),
     );
-    const values = { base, present: shown.value, saved, unseen: unseen ?? [] };
-    const { merged, disputed } = editOfBase(values, rules, this.#options);
+    const start = startIn(this.input.argument.start, text);
+    const from = start === undefined ? base : withDerived(base, start[1], shown.value);
+    const values = { base: from, present: shown.value, saved, unseen: unseen ?? [] };
+    const { merged, disputed } = editOfBase(values, rules, {
+      ...this.#options,
+      intent: INTENTS[this.input.argument.action],
+    });
     const like = text.decode(shown.bytes, 0, shown.bytes.length);
     const writtenOf = (value: Json): Written => ({
       value: bytesOfText(printJson(value, like), text),
@@ -393,8 +434,8 @@ class Editor {
     const { seen, vector, rules } = this.input;
     if (seen === undefined) return true;
     if (valuesOf(versions).length < 2 || !vector.dominates(seen.context.vector)) return false;
-    const known = mergeForWrite(this.#asWriterReads(versions), "json", rules, this.#options)?.questions.filter(
-      ({ candidates }) => candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
+    const known = mergeForWrite(versions, "json", rules, this.#options)?.questions.filter(({ candidates }) =>
+      candidates.every(({ marks }) => coversAll(seen.context.vector, marks)),
     );
     const names = new Set(known?.map(({ path }) => path));
     return paths.every((path) => names.has(path));
@@ -455,7 +496,8 @@ class Editor {
     // seem to resolve the conflict. So return undefined, and the caller tries `#baseWithRivals`, which adds the other
     // versions.
     const read = valuesOf(seen?.versions ?? []);
-    const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
+    const known = read.length === 1 ? [...(seen?.sent ?? []), ...versions] : [];
+    const others = known.filter(({ dot }) => !seen?.context.vector.covers(dot));
     if (areCarried(others, text) && areCarried(read, text)) return undefined;
     return seen?.versions && this.#baseOf(seen.versions, seen.context);
   }
@@ -472,17 +514,22 @@ class Editor {
     const { seen, versions } = this.input;
     const [own] = valuesOf(seen?.versions ?? []);
     if (seen?.versions === undefined || own === undefined) return undefined;
-    const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
-      !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
-    // The writer's context covers one version of an open conflict, `own`. Look for the versions that hold the remaining
-    // values of that conflict. Later writes may have replaced them on this node, so search the versions that the client
-    // has sent with its request as well as the key's present ones.
+    // The writer's context covers one version of an open conflict, `own`. The others were made directly before it, by
+    // the same node and from the same read. Later writes may have replaced them on this node, so search the versions
+    // that the client has sent with its request as well as the key's present ones.
     const known = new Map([...(seen.sent ?? []), ...versions].map((each) => [formatDot(each.dot), each]));
-    const rivals = valuesOf([...known.values()]).filter(
-      (each) => isOfSameRead(each) && areCarried([each], this.#options.text),
-    );
+    const earlier = valuesOf([...known.values()])
+      .filter(({ dot, stamp }) => compareLifetimes(dot.actor, own.dot.actor) === 0 && stamp < own.stamp)
+      .sort(compareAge);
+    const shown = this.#show([own])?.value;
+    const rivals: Sibling[] = [];
+    for (const each of earlier.reverse()) {
+      const isOfSameRead = !seen.context.vector.covers(each.dot) && own.clock.with(each.dot).dominates(each.clock);
+      if (!isOfSameRead || !sameJson(this.#show([each, ...rivals, own])?.value, shown)) break;
+      if (areCarried([each], this.#options.text)) rivals.unshift(each);
+    }
+    if (rivals.length === 0) return undefined;
     const all = [...seen.versions, ...rivals].sort((a, b) => compareDots(a.dot, b.dot));
-    if (rivals.length === 0 || !sameJson(this.#show(all)?.value, this.#show([own])?.value)) return undefined;
     const vector = rivals.reduce((sum, { dot }) => sum.with(dot), seen.context.vector);
     return { versions: all, replaces: { vector, stamp: seen.context.stamp } };
   }
@@ -520,7 +567,7 @@ class Editor {
     options?: Partial<BesideOptions>,
   ): NewVersion[] {
     const { rules, argument, seen, versions: standing } = this.input;
-    const { receipt, isSettled } = countingOf(this.input);
+    const { receipt, writeId, isSettled } = countingOf(this.input);
     const { versions } = base;
     const isRaced = base.endsDeletes !== true && racedAmong(versions).length > 0;
     const { replaces } = isRaced ? exactly(valuesOf(versions)) : base;
@@ -530,14 +577,20 @@ class Editor {
     const isLatest = seen === undefined || versions === standing;
     // Copy the options field by field. A spread that adds fields gives each object a different hidden class, which
     // makes V8 slow.
-    const { text, keyedHash, mergeText, changes } = this.#options;
+    const { text, keyedHash, mergeText } = this.#options;
+    // A creation from a default may meet another, whose writer knew of other deletes. Only the default is common to both.
+    const isConcurrent =
+      options?.initial !== undefined ||
+      (replaces !== undefined && standing.some(({ dot }) => !replaces.vector.covers(dot)));
     const how = {
       text,
       keyedHash,
       mergeText,
-      changes,
+      changes: changesOfWrite(this.#options.changes, isConcurrent),
       receipt,
+      writeId,
       isSettled: isLatest ? isSettled : undefined,
+      intent: INTENTS[argument.action],
     };
     return besideConflicts(versions, written, rules, options ? { ...how, ...options } : how).map((each) => ({
       value: each.value,

@@ -20,7 +20,7 @@ import { showValues, type ShownDocument } from "../read/document.js";
 import { bytesOfText } from "../record/contents.js";
 import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
 import { applyAnswers, valueAt, type Answer } from "../values/answers.js";
-import { printJson, sameJson, type Json } from "../values/json.js";
+import { printJson, sameJson, type Json, isJsonObject, type JsonObject } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { recordChanges } from "./recording.js";
 
@@ -88,11 +88,11 @@ function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules):
 }
 
 function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
-  const { text, keyedHash, mergeText } = options;
+  const { text, keyedHash, mergeText, intent } = options;
   // To merge the document that the client read (`base`), its edit (`saved`) and the `present` document, give each a
   // made-up version with a change record. These records are never stored, so they can keep all earlier values readable
   // (`values`), even if the bucket's setting `changes` says that stored records must hide them.
-  const recording = { text, keyedHash, mergeText, changes: "values" } as const;
+  const recording = { text, keyedHash, mergeText, intent, changes: "values" } as const;
   const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
     const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };
     const dot: Dot = { actor: { instance: n, boot: 0, birth: 0, chain: 0 }, n: 1 };
@@ -102,4 +102,19 @@ function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, o
   };
   const first = versionOf(base, 1);
   return showValues([versionOf(present, 2, first), versionOf(saved, 3, first)], rules, recording) as ShownDocument;
+}
+
+/**
+ * `shown` is `base` with the defaults and migrations of the writer's schema. Where the `present` document has got these
+ * too, they count as a part of the base. Otherwise both sides would seem to have added a counter's default.
+ */
+export function withDerived(base: Json, shown: Json | undefined, present: Json | undefined): Json {
+  if (!isJsonObject(base) || !isJsonObject(shown) || !isJsonObject(present)) return base;
+  const at = (object: JsonObject, name: string): Json | undefined =>
+    Object.hasOwn(object, name) ? object[name] : undefined;
+  const kept = Object.entries(base)
+    .filter(([name]) => Object.hasOwn(shown, name) || Object.hasOwn(present, name))
+    .map(([name, value]) => [name, withDerived(value, at(shown, name), at(present, name))] as const);
+  const derived = Object.entries(shown).filter(([name]) => !Object.hasOwn(base, name) && Object.hasOwn(present, name));
+  return Object.fromEntries([...kept, ...derived]);
 }

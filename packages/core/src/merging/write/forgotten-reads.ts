@@ -18,7 +18,8 @@
  * The record also gives identities to the elements of a list without ids (sequences/forgotten-lists.ts). It says
  * nothing else.
  */
-import type { Stamp } from "../../base/hlc.js";
+import { fail, type Outcome } from "../../base/failure.js";
+import { stampMs, type Stamp } from "../../base/hlc.js";
 import type { CausalContext } from "../../versions/context.js";
 import { mergeVersions } from "../read/merge.js";
 import { withFront } from "../record/codec.js";
@@ -34,6 +35,7 @@ import { valueAt } from "../values/answers.js";
 import { isJsonList } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { Shape } from "../values/shapes.js";
+import type { FunctionInput } from "./versions-function.js";
 
 export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType"> {
   readonly context: CausalContext;
@@ -51,6 +53,23 @@ const VERSIONS_MAX = 32;
  * cause. This made-up dot stands for it there. No real node has the instance ID 0.
  */
 const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
+
+/** A write that no replica has after this time, although all of them respond, is not on its way to them either. */
+const HANDOFF_MS = 60_000;
+
+/**
+ * Refuses a save whose read has returned writes that this node has never received (I1722). The node knows neither the
+ * conflicts nor the expiry that the writer has seen, and the save would replace them all the same.
+ *
+ * A key of which a quorum has no trace is not refused. It was deleted or has expired, and the save brings it back.
+ */
+export function unreachedRead(input: FunctionInput<unknown>, read: CausalContext): Outcome<never> | undefined {
+  const { vector, isFromQuorum, isSearchComplete, nowMs } = input;
+  if (vector.dominates(read.vector) || (vector.isEmpty && isFromQuorum)) return undefined;
+  return isFromQuorum && isSearchComplete === true && nowMs - stampMs(read.stamp) > HANDOFF_MS
+    ? fail("condition-failed", "the document that this save has read is gone, and another has its key; read again")
+    : fail("quorum-not-met", "no replica that responds has the version that this save has read; try again");
+}
 
 /**
  * Makes the change record for a write whose writer had read versions that the node no longer has. `standing` has the

@@ -10,7 +10,7 @@
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
-import type { Computation } from "../../base/primitives.js";
+import type { Computation, Primitives } from "../../base/primitives.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { valueAt } from "../values/answers.js";
 import { parseJson, printJson, printJsonWithin, sameJson, type Json } from "../values/json.js";
@@ -24,17 +24,19 @@ import {
   MERGE_PATCH_TYPE,
   parsePatch,
   patchRulesProblem,
+  replacementProblem,
   type Patch,
   type PatchType,
 } from "../values/patch.js";
 import type { PathStep } from "../values/paths.js";
 import { recordChanges } from "./recording.js";
 import type { MergeRules } from "../values/rules.js";
-import type { Merge, OpenPath } from "../types.js";
+import type { Merge, OpenPath, RecordOptions } from "../types.js";
 import type { CausalContext } from "../../versions/context.js";
 import { recordOfForgottenRead } from "./forgotten-reads.js";
 import type { Meaning } from "./question-writes.js";
 import { bytesOfText } from "../record/contents.js";
+import { checkJson, type Demands } from "./value-check.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 
 /**
@@ -85,17 +87,19 @@ export interface ValuePatching {
   readonly patch: SentPatch;
   readonly old: Typed | undefined;
   readonly valueBytesMax: number;
+  readonly demands?: Demands | undefined;
 }
 
 /** Patches the single value of a strongly consistent key, which needs neither a merge nor a record. */
 export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   name: "patch",
   weightOf: ({ patch, old }) => weightOfPatch(patch) + (old?.bytes.length ?? 0),
-  run(input, { text }) {
+  run(input, primitives) {
     const { old } = input;
-    if (old === undefined) return patched(input, undefined, text);
+    const { text } = primitives;
+    if (old === undefined) return patched(input, undefined, primitives);
     const value = isUtf8(text, old.bytes) ? parseJson(text.decode(old.bytes, 0, old.bytes.length)) : undefined;
-    return value?.ok === true ? patched(input, value.value, text) : notJson(old);
+    return value?.ok === true ? patched(input, value.value, primitives) : notJson(old);
   },
 };
 
@@ -116,11 +120,21 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   name: "merge and patch",
   weightOf: ({ argument, attempt, versions }) =>
     (attempt === "done" ? 0 : weightOfPatch(argument.patch)) + weightOfVersions(versions),
-  run(input, { text, keyedHash, mergeText }) {
-    const { argument, rules, valueBytesMax } = input;
+  run(input, primitives) {
+    const { text, keyedHash, mergeText } = primitives;
+    const { argument, rules, valueBytesMax, demands } = input;
     const versions = input.versions.filter(({ deleted }) => !deleted);
-    const { receipt, isSettled } = countingOf(input);
-    const options = { text, keyedHash, mergeText, changes: input.changes, receipt, isSettled };
+    const { receipt, writeId, isSettled } = countingOf(input);
+    const options = {
+      text,
+      keyedHash,
+      mergeText,
+      changes: input.changes,
+      receipt,
+      writeId,
+      isSettled,
+      intent: "assign",
+    } as const;
     const merge = versions.length === 0 ? undefined : mergeVersions(versions, rules, options);
     const json = merge?.kind === "json" ? merge : undefined;
     const old = json?.bytes && { bytes: json.bytes, contentType: json.contentType };
@@ -131,7 +145,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
     if (merge === undefined && argument.ifExists === true) return NO_VALUE;
     if (merge !== undefined && merge.open.length > 0) return fail("siblings", conflictsMessage(merge));
     if (merge !== undefined && json === undefined) return notJson(merge);
-    const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);
+    const result = patched({ patch: argument.patch, old, valueBytesMax, demands }, merge?.value, primitives);
     if (!result.ok) return result;
     const { bytes: value, contentType } = result.value;
     const initial = merge === undefined ? initialOfPatch(argument.patch, text) : undefined;
@@ -147,7 +161,8 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
   },
 };
 
-export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes"> {
+export interface Recording
+  extends Pick<FunctionInput<unknown>, "versions" | "rules" | "changes">, Pick<RecordOptions, "writeId" | "intent"> {
   readonly written: Pick<Sibling, "value" | "contentType">;
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
@@ -171,9 +186,22 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
-  run({ versions, written, rules, changes, forgotten, beside, isPut }, { text, keyedHash, mergeText }) {
+  run(
+    { versions, written, rules, changes, forgotten, beside, isPut, writeId, intent },
+    { text, keyedHash, mergeText },
+  ) {
     const start = beside && startAmong(beside.versions, beside.seen, rules, { text, keyedHash });
-    const options = { text, keyedHash, mergeText, changes, start, isBlind: isPut, expiresAlone: isPut };
+    const options = {
+      text,
+      keyedHash,
+      mergeText,
+      changes,
+      start,
+      writeId,
+      intent,
+      isBlind: isPut,
+      expiresAlone: isPut,
+    };
     if (forgotten === undefined) return ok(recordChanges(versions, written, rules, options));
     return ok(recordOfForgottenRead(versions, { ...written, ...forgotten }, rules, options));
   },
@@ -211,12 +239,16 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
 
 /** Applies the patch to `value`, and prints the result with the indentation and the line endings of `old`. */
 export function patched(
-  { patch, old, valueBytesMax }: ValuePatching,
+  { patch, old, valueBytesMax, demands }: ValuePatching,
   value: Json | undefined,
-  text: TextCodec,
+  primitives: Primitives,
+  isStored = old !== undefined,
 ): Outcome<Typed> {
+  const { text } = primitives;
   const read = parsed(patch, text);
   if (!read.ok) return read;
+  const problem = replacementProblem(read.value, value);
+  if (problem !== undefined) return fail("bad-parameter", problem);
   const result = applyPatch(value, read.value);
   if (!result.ok) return fail("unpatchable", abridged(result.reason, REASON_CHARS_MAX));
   const json = printJsonWithin(valueBytesMax, result.value, old && text.decode(old.bytes, 0, old.bytes.length));
@@ -226,6 +258,9 @@ export function patched(
       "too-large",
       `the patched value, indented like the old one, would be above the limit of ${valueBytesMax} bytes`,
     );
+  const found = () => (isStored && old ? [{ value: old.bytes, contentType: old.contentType }] : []);
+  const checked = demands && checkJson({ value: result.value, source: json as string }, demands, primitives, found);
+  if (checked?.ok === false) return checked;
   // The result always gets a JSON content type, even if the old value was stored as text or bytes. A patch can produce
   // a bare number, which would otherwise not be recognized as JSON.
   return ok({

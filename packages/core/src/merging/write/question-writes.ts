@@ -14,6 +14,7 @@ import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js
 import type { PathStep } from "../values/paths.js";
 import { emptyLike, isOfKind, rebased } from "./rebasing.js";
 import { keysOf } from "../read/orders.js";
+import { hasEqualValues } from "../record/carried.js";
 import { amountIn } from "../record/cursor.js";
 import { OWN } from "../record/marks.js";
 import type { Provenance } from "../record/provenance.js";
@@ -33,7 +34,7 @@ import type { OpenPath, RecordOptions } from "../types.js";
  * What a request says about its writer's intention, beyond the difference between the written value and the one that
  * was read.
  */
-export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
+export interface Meaning extends Pick<RecordOptions, "isIncremented" | "intent"> {
   /** Tells for a given conflict (`question`) whether the write explicitly resolves it. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
   /**
@@ -52,6 +53,8 @@ export interface Intent {
    * happens to equal one of the conflicting values, that is not a choice of that value.
    */
   readonly isRelative: boolean;
+  /** Whether the write is an update, whose function has derived the new value from the shown one. */
+  readonly isComputed?: boolean;
   /**
    * Whether the write has incremented the number at this path, which is at or below the conflict. False means that it
    * has assigned the number.
@@ -71,12 +74,13 @@ export interface AfterWrite {
 
 export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
 
-export function intentAt(question: OpenPath, { decides, isRelative, isIncremented }: Meaning): Intent {
+export function intentAt(question: OpenPath, { decides, isRelative, isIncremented, intent }: Meaning): Intent {
   const isAdded = (steps: readonly PathStep[]): boolean =>
     isRelative?.(steps) === true || isIncremented?.(steps) === true;
   return {
     decides: decides?.(question) === true,
     isRelative: isAdded(question.steps),
+    isComputed: intent === "compute",
     isCounted: ({ steps }) => isRelative === undefined || isAdded(steps),
   };
 }
@@ -111,6 +115,13 @@ export function afterWrite(
   const shown = candidates.at(-1) as MarkedCandidate;
   const isEdited = !sameJson(shown.value, next);
   const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
+  if (hasEqualValues(question)) {
+    // The values of this conflict are equal, so an edit fits all of them alike, and they have no items in dispute. An
+    // update only counts on from them. If it ended the conflict, nothing would tell of the change that is missing.
+    const staysOpen = !decides || (intent.isComputed === true && !intent.decides && next !== undefined);
+    const edit = isEdited ? { value: next, edited: { from: shown.value } } : undefined;
+    return { carried: staysOpen ? candidates.map((each) => ({ ...each, ...edit, provenance: undefined })) : [] };
+  }
   const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
   // It is possible for a conflict to have just one distinct value: two writers may each have changed a counter from 10
   // to 9, and the merge could not tell whether to add the changes up. To keep such a conflict open, that value must be
@@ -124,7 +135,10 @@ export function afterWrite(
     const bare = rivals.map((rival) => ({ ...rival, provenance: undefined }));
     left = [...(isPartEdited ? bare.flatMap((rival) => edited(trail, question, rival, next, intent)) : bare), own];
   }
-  if (decides || left.length === 1) {
+  const closes = decides || left.length === 1;
+  const counted = closes && isEdited && !intent.decides ? withIncrements(trail, candidates, next, intent) : [];
+  if (counted.length > 0) left = [...counted, { ...own, provenance: undefined }];
+  else if (closes) {
     const isTuple = isJsonList(next) && isNewTuple(shown, next);
     return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
@@ -132,6 +146,30 @@ export function afterWrite(
   // write as its last change. Release 0.3 knows nothing of edits during a conflict. It would see one value from this
   // write and others from writes that this writer had seen, and conclude that the edited value has replaced them.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
+}
+
+/**
+ * An increment of a counter in a list without ids may happen to give the number of a rival, and still lacks that rival's
+ * increments. This applies such an edit to the rivals too, element by element, and returns those that then differ from
+ * `next`. The result is empty for any other edit.
+ */
+function withIncrements(
+  trail: Trail,
+  candidates: readonly MarkedCandidate[],
+  next: Json | undefined,
+  { isCounted }: Intent,
+): MarkedCandidate[] {
+  const lists = candidates.map(({ value }) => value);
+  if (!isJsonList(next) || !trail.rules.has("sum") || isWholeRule(trail.rules.rule)) return [];
+  if (!lists.every((list) => isJsonList(list) && list.length === next.length)) return [];
+  const shown = lists.at(-1) as Json[];
+  return (lists as Json[][]).slice(0, -1).flatMap((rival, place) => {
+    const value = next.map(
+      (element, at) => rebased(trail.below({ id: element }), [shown[at], element], rival[at], isCounted) as Json,
+    );
+    const candidate = { ...(candidates[place] as MarkedCandidate), provenance: undefined };
+    return sameJson(value, next) ? [] : { ...candidate, value, edited: { from: rival } };
+  });
 }
 
 /**

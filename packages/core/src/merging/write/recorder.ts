@@ -13,14 +13,14 @@ import { isJsonList, isJsonObject, memberOf, printJson, sameJson, type Json } fr
 import { afterWrite, DECIDING, type AfterWrite } from "./question-writes.js";
 import { emptyLike } from "./rebasing.js";
 import { assignedBy, isCounted, withCounters, withLists, type Counting } from "./creations.js";
+import { computationOf, noteIntents, type Change } from "./intents.js";
 import { withElementEntries } from "../sequences/keyed-lists.js";
 import { birthKeeper } from "../record/births.js";
 import { carriedEntry, leftEntry } from "../record/carried.js";
-import { checksumOf } from "../record/checksum.js";
 import { amountIn, Cursor, isCountable } from "../record/cursor.js";
-import { DeltaSealer } from "../record/deltas.js";
+import { keptWhole } from "../record/earlier-values.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
-import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
+import { ABSENT, FORGOTTEN, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
 import type {
   ChangeNode,
   Copy,
@@ -32,18 +32,15 @@ import type {
   Tally,
 } from "../record/record.js";
 import { withName } from "../record/provenance.js";
-import { recordBytesMax } from "../record/room.js";
-import { seal } from "../record/sealing.js";
 import { bounded } from "../record/tally.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { provenanceAfter } from "../sequences/edits.js";
 import { movesAfter, movesAt } from "../sequences/moved-ids.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
 import { identitiesIn } from "../read/merge-path.js";
-import type { MergeVersion, RecordOptions } from "../types.js";
+import type { RecordOptions, Start } from "../types.js";
 import { linesOf } from "../record/contents.js";
 
-type Written = Pick<MergeVersion, "value" | "contentType">;
 type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
 
 /**
@@ -63,21 +60,27 @@ export type Carrying = (
 ) => MarkedCandidate | Decided | "left";
 
 export class Recorder {
-  #point: number | undefined;
+  readonly #changes: Change[] = [];
   readonly #unequal = new Map<Json, Json>();
 
   constructor(
-    private readonly written: Written,
     private readonly options: RecordOptions,
     private readonly isText: boolean,
     private readonly carrying?: Carrying,
   ) {}
 
+  /** Returns the record of a write that changes the whole value from `old` to `next`. */
+  recorded(trail: Trail, old: Cursor, next: Json, start: Start | undefined): ChangeNode | undefined {
+    const root = this.#changed(trail, old, next);
+    if (root !== undefined) noteIntents(root, this.#changes, this.options, start);
+    return root;
+  }
+
   /**
    * Returns the record node for a path whose value changes from `old` to `next`. `index` is the position of the old
    * value in its parent, which is recorded if the write removes it.
    */
-  changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
+  #changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
     const open = old.node?.open;
     const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
     if (apart !== undefined && (open === undefined || old.node?.shape === apart.shape)) {
@@ -99,7 +102,7 @@ export class Recorder {
     const compare = (key: string, was: Json | undefined, is: Json | undefined, index?: number): void => {
       if (!hasOpen && sameJson(was, is, this.#unequal)) return;
       const below = trail.below(stepTo(shape, key, was === undefined ? (is as Json) : was));
-      const child = this.changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
+      const child = this.#changed(below, new Cursor(was, children.get(below.token), above, shape === "[]"), is, index);
       if (child !== undefined) children.set(below.token, withBirth(child, children.get(below.token)));
     };
     let index = 0;
@@ -121,26 +124,20 @@ export class Recorder {
       question &&
       (this.carrying?.(trail, question, next, old.value) ?? afterWrite(trail, rule, question, next, DECIDING));
     if (carried === "left") return leafOf(leftEntry(old.entry, question as CarriedConflict));
+    // A resolution assigns its value, so that two equal resolutions agree.
+    if (question === undefined || carried?.marks !== undefined) this.#changes.push({ trail, old, next });
     if (carried?.marks !== undefined) return this.#carried(trail, question as CarriedConflict, carried, next);
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    // A change record stores a long old value as an encrypted diff against the path's present value (a delta). So each
-    // write that changes the value must also update the delta.
-    //
-    // That is impossible for the order of a list with ids, which is one of the values that are never split into parts
-    // (`isWhole`). The order's value is the list of ids, and so changes when an element is added or removed. But such a
-    // write is recorded only at that element, and not in the order's entry, whose delta would then no longer fit. So
-    // these values get no delta.
-    const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
-    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
+    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old.value, next);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
     // An entry keeps up to two earlier values: the one that this write replaces, and the one before that, from the old
     // entry. The second is kept only if no member of the value has changed since the old entry was made. Otherwise
     // there were values in between, and a merge could take it for the wrong ancestor.
     const [older] = own?.earlier ?? NO_EARLIER;
     if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined)
-      earlier.push(deltas?.bridged(older) ?? older);
+      earlier.push({ ...older, at: own?.isAbsent === true ? older.at : undefined });
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
     // Replacing an object normally counts as possibly removing any of its fields, and so conflicts with a field that
@@ -165,7 +162,9 @@ export class Recorder {
         ? carried?.provenance
         : isOrder
           ? movesAfter(trail, movesAt(old), old.value as Json[], next as Json[])
-          : provenanceAfter(trail, old, next, rule);
+          : provenanceAfter(trail, old, next, rule, (was, is) =>
+              computationOf(was, is, trail.rules.below("*"), this.options),
+            );
     const node = leafOf({
       marks: OWN,
       removals,
@@ -174,7 +173,7 @@ export class Recorder {
       stamp: OWN_STAMP,
       earlier,
       tally,
-      provenance: withName(provenance, this.options.receipt),
+      provenance: withName(provenance, this.options),
     });
     const counting = kept === ABSENT && tally === undefined ? withCounters(trail, node, next, this.options) : node;
     // If this write creates the value at this path, `withLists` gives identities to the elements of each list in it. If
@@ -191,15 +190,14 @@ export class Recorder {
    * for an object or a list.
    */
   #carried(trail: Trail, question: CarriedConflict, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
-    const { kind, ancestor, totals } = question;
+    const { ancestor, totals } = question;
     const { origin, edited, parts, stamp } = candidate;
     const { rule } = trail.rules;
-    const deltas = question.order ? undefined : DeltaSealer.for(trail, ancestor?.value, next);
-    const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined, deltas);
+    const kept = ancestor && keptWhole(ancestor.value);
     const entry = carriedEntry(
-      { ...candidate, provenance: withName(candidate.provenance, this.options.receipt) },
+      { ...candidate, provenance: withName(candidate.provenance, this.options) },
       next,
-      kind,
+      question,
       kept,
     );
     const from = edited === undefined ? next : edited.from;
@@ -226,41 +224,12 @@ export class Recorder {
     return { entry, shape, children };
   }
 
-  #kept(
-    trail: Trail,
-    { value, marks }: Pick<Cursor, "value" | "marks">,
-    next: Json | undefined,
-    deltas?: DeltaSealer,
-  ): Kept | undefined {
-    if (value === undefined) return ABSENT;
-    if (this.options.changes === "paths") return undefined;
-    const { rule } = trail.rules;
-    const isReadable =
-      this.options.changes === "values" || (rule === "sum" && isCountable(value)) || trail.isOrdinary(value);
+  /** What the record keeps of `value`, which the write replaces by `next` (record/earlier-values.ts). */
+  #kept({ rules: { rule } }: Trail, value: Json | undefined, next: Json | undefined): Kept {
+    if (value === undefined || (rule === "sum" && isCountable(value) && isCountable(next))) return keptWhole(value);
+    if (this.options.changes !== "values") return FORGOTTEN;
     const isByLines = (this.isText || rule === "text") && typeof value === "string" && typeof next === "string";
-    const charsMax = recordBytesMax(this.written.value.length);
-    const salt = isReadable ? "" : trail.salt(marks);
-    const point = (): number => (isReadable ? 0 : this.#sharePoint());
-    const keep = (part: Json): KeptValue => {
-      const delta = deltas?.seal(part, marks, point, charsMax);
-      if (!isReadable) return delta ?? seal(part, salt, trail.hashing, point, charsMax);
-      // This earlier value need not be hidden (sealed), because it is a counter, cannot be a secret, or the bucket is
-      // set to keep values. Store it as plain JSON, which all releases can read, unless its diff against the new value
-      // (`delta`) is much smaller.
-      const json = printJson(part);
-      return delta?.share && delta.share.length < json.length / 2 ? delta : { kind: "plain", json };
-    };
-    return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
-  }
-
-  /**
-   * The x coordinate for this write's secret shares of earlier values. A share is a point on a line, and two shares
-   * reveal a value only if their x coordinates differ. So the coordinate is a hash of the written value. Writers that
-   * write the same value get the same one, but they do not conflict, so their merge needs no earlier value.
-   */
-  #sharePoint(): number {
-    const { value } = this.written;
-    return (this.#point ??= checksumOf(value, value.length, 0) || 1);
+    return isByLines ? { kind: "lines", lines: keptLines(value, next) } : keptWhole(value);
   }
 }
 
@@ -293,9 +262,9 @@ function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receip
 
 /**
  * Encodes the old text as references to ranges of lines in the new text. Only the lines that the new text lacks are
- * stored, in the form that `keep` gives them.
+ * stored.
  */
-function keptLines(old: string, next: string, keep: (line: string) => KeptValue): (KeptValue | Copy)[] {
+function keptLines(old: string, next: string): (KeptValue | Copy)[] {
   const lines = linesOf(next);
   const places = new Map(lines.map((line, at) => [line, at] as const).reverse());
   const kept: (KeptValue | { kind: "copy"; from: number; count: number })[] = [];
@@ -303,7 +272,7 @@ function keptLines(old: string, next: string, keep: (line: string) => KeptValue)
     const last = kept.at(-1);
     const from = places.get(line);
     if (last?.kind === "copy" && lines[last.from + last.count] === line) last.count++;
-    else kept.push(from === undefined ? keep(line) : { kind: "copy", from, count: 1 });
+    else kept.push(from === undefined ? { kind: "plain", json: printJson(line) } : { kind: "copy", from, count: 1 });
   }
   return kept;
 }

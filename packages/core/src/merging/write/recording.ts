@@ -5,18 +5,19 @@
  *
  * For example, the write with the dot A1 has created `{ "status": "new", "total": 30 }`, so its record has one entry,
  * which says that A1 has set the whole value. The next write changes the status to "paid". Its record keeps that entry,
- * and adds one for `/status`: changed by this write, and before that "new", as set by A1.
+ * and adds one for `/status`: changed by this write, and before that set by A1.
  */
 import { equalBytes } from "../../base/bytes.js";
-import { EXPIRES_ALONE } from "../../versions/creation-stamp.js";
+import { EXPIRES_ALONE, FOUND_ABSENT } from "../../versions/creation-stamp.js";
 import { mergeForWrite } from "../read/merge.js";
-import { receiptsIn, withFront } from "../record/codec.js";
+import { disclosureOf, receiptsIn, withFront } from "../record/codec.js";
 import { narrowed } from "./narrowing.js";
 import { Cursor } from "../record/cursor.js";
 import { fitted } from "../record/fitting.js";
-import { forgetValues } from "../record/forgetting.js";
+import { forgetValues } from "../record/earlier-values.js";
 import { addIdleCounters } from "../record/idle-counters.js";
 import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "../record/marks.js";
+import { withoutNameless } from "../record/nameless.js";
 import { boundOf, creationOf, leafOf } from "../record/record.js";
 import type { ChangeNode } from "../record/record.js";
 import { thinReceipts } from "../record/receipts.js";
@@ -24,6 +25,7 @@ import { Skimmer } from "../record/skimming.js";
 import { Trail } from "../record/trail.js";
 import { withCounters, withLists } from "./creations.js";
 import { recordedFromStart } from "./derived.js";
+import { noteIntents } from "./intents.js";
 import { Recorder } from "./recorder.js";
 import type { Json } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
@@ -79,10 +81,14 @@ export function encodedRecord(
   options: RecordOptions,
 ): Uint8Array | undefined {
   const { text, changes } = options;
-  if (changes === "paths") forgetValues(root);
+  const inherited = new Set(versions.map((each) => disclosureOf(each.changes)));
+  if (inherited.has("values")) {
+    Object.assign(root, withoutNameless(root));
+    if (changes !== "values") forgetValues(root);
+  }
   const newest = versions.reduce(
     (stamp, version) => Math.max(stamp, version.stamp),
-    options.expiresAlone ? EXPIRES_ALONE : 0,
+    options.expiresAlone ? EXPIRES_ALONE : options.isBlind && !options.hasNoContext ? FOUND_ABSENT : 0,
   );
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
@@ -101,7 +107,14 @@ export function encodedRecord(
     text,
     beforeCut: rulesAt.has("sum") ? keepCounters : undefined,
   });
-  return withFront(root, record, writerSpans(root, versions, text), { valueBytes: written.value.length, text });
+  const undecoded = versions.length === 1 && inherited.has("names") ? "names" : "nothing";
+  return withFront(
+    root,
+    record,
+    writerSpans(root, versions, text),
+    { valueBytes: written.value.length, text },
+    undecoded,
+  );
 }
 
 function changedRecord(
@@ -130,7 +143,9 @@ function changedRecord(
   if (next.kind === "bytes") return undefined;
   if (versions.length === 0 && options.initial === undefined) {
     const creation = withCounters(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);
-    return withLists(trail, creation, next.value, OWN_PAST, options);
+    const root = withLists(trail, creation, next.value, OWN_PAST, options);
+    noteIntents(root, [{ trail, old: Cursor.root(undefined, root), next: next.value }], options);
+    return root;
   }
 
   let base: Cursor | undefined;
@@ -148,7 +163,7 @@ function changedRecord(
     const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
     base = content.kind === next.kind ? Cursor.root(content.value, record as ChangeNode) : undefined;
   }
-  return base && recordedWith(new Recorder(written, options, next.kind === "text"), trail, base, next.value, options);
+  return base && recordedWith(new Recorder(options, next.kind === "text"), trail, base, next.value, options);
 }
 
 /**
@@ -162,7 +177,7 @@ export function recordedWith(
   next: Json,
   { start }: Pick<RecordOptions, "start">,
 ): ChangeNode | undefined {
-  const record = (from: Cursor): ChangeNode | undefined => recorder.changed(trail, from, next);
   const known = typeof start === "function" ? start(old.value as Json, next) : start;
+  const record = (from: Cursor): ChangeNode | undefined => recorder.recorded(trail, from, next, known);
   return known === undefined ? record(old) : recordedFromStart(trail, old, known, record);
 }

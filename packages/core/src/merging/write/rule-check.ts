@@ -3,7 +3,7 @@ import type { TextCodec } from "../../base/bytes.js";
 import { contentOf } from "../record/contents.js";
 import type { MergeSettings } from "../read/settings.js";
 import type { MergeVersion } from "../types.js";
-import { mergeRuleText, takesNewest, type MergeRules } from "../values/rules.js";
+import { mergeRuleText, takesNewest, type MergeRules, traitsOf } from "../values/rules.js";
 import { unappliedRules } from "../values/unapplied-rules.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
@@ -88,7 +88,7 @@ export class RuleCheck {
     if (content.kind === "json") return unappliedRules(content.value, rules);
     const holds = ([path, rule]: (typeof all)[number]): boolean =>
       path === "" &&
-      (takesNewest(rule) || rule === "ask" || rule === "whole" || (content.kind === "text" && rule !== "sum"));
+      (takesNewest(rule) || traitsOf(rule)?.asks === true || (content.kind === "text" && rule !== "sum"));
     return new Map(all.filter((each) => !holds(each)).map(([path]) => [path, "a value is not JSON; store JSON"]));
   }
 }

@@ -11,6 +11,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { ChangesSetting, MergeRules } from "../values/rules.js";
 import type { RecordOptions } from "../types.js";
+import type { Demands } from "./value-check.js";
 
 /**
  * The input of a function that computes a key's new versions from its present ones. It is plain data, because it may be
@@ -31,6 +32,8 @@ export interface FunctionInput<Argument> {
    * - `done`: an earlier attempt has taken effect, so the function should only compute its result.
    */
   readonly attempt: "first" | "retry" | "done";
+  /** For a retry: whether it is certain that `versions` do not include an earlier attempt. */
+  readonly isSearchComplete?: boolean | undefined;
   readonly seen?: Seen | undefined;
   /**
    * A client may send the versions that it has read along with its write, so that the replica can tell what the write
@@ -58,6 +61,8 @@ export interface FunctionInput<Argument> {
    * retry has applied it again. See {@link countingOf}.
    */
   readonly receipt: Uint8Array | undefined;
+  /** The ID after which the elements that this call inserts are named. The default is `receipt`. */
+  readonly writeId?: Uint8Array | undefined;
   /**
    * A version vector of the key's writes that all its owners have. Any owner would recognize a retry of such a write,
    * and not apply it again. So the IDs that were stored to count its increments only once may be dropped.
@@ -68,6 +73,8 @@ export interface FunctionInput<Argument> {
   readonly rules: MergeRules;
   /** The bucket's setting for how much a version's change record keeps of the values that it replaces. */
   readonly changes: ChangesSetting | undefined;
+  /** What the bucket demands of the values that clients write. */
+  readonly demands?: Demands | undefined;
   /** The size limit for a value, in bytes. */
   readonly valueBytesMax: number;
 }
@@ -180,12 +187,12 @@ export interface VersionsFunction<Argument> extends Computation<FunctionInput<Ar
   read(reader: Reader): Argument;
 }
 
-export type Counting = Pick<RecordOptions, "receipt" | "isSettled">;
+export type Counting = Pick<RecordOptions, "receipt" | "writeId" | "isSettled">;
 
 /**
  * The options that make a write's change record store a receipt with each increment. A merge then counts the increment
  * once, even if a retry has applied it on the other side of a network partition too.
  */
-export function countingOf({ receipt, settled }: FunctionInput<unknown>): Counting {
-  return { receipt, isSettled: settled && ((dot) => settled.covers(dot)) };
+export function countingOf({ receipt, writeId, settled }: FunctionInput<unknown>): Counting {
+  return { receipt, writeId, isSettled: settled && ((dot) => settled.covers(dot)) };
 }

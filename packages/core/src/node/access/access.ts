@@ -247,7 +247,6 @@ export class Access implements AccessControl, TokenAdmin {
 
   addToken(token: NewToken, reply: Reply<TokenRecord>, requester?: Requester): void {
     this.onQuorum((done) => this.addOwnToken(token, done), reply, {
-      novelty: token.grants === true ? "grants" : undefined,
       requester,
     });
   }
@@ -259,6 +258,7 @@ export class Access implements AccessControl, TokenAdmin {
   addOwnToken(token: NewToken, reply: Reply<TokenRecord>): void {
     const buckets = token.buckets.every((entry) => entry === ALL_BUCKETS) ? [] : token.buckets;
     const record = { ...token, buckets, createdAtMs: this.nowMs(), revokedAtMs: 0, usedBy: 0 };
+    if (token.grants === true && !this.#isRequired) return reply(GRANTS_UNCHECKED);
     const usable = this.tokens();
     const isTaken = usable.some(({ name, kind }) => kind === "access" && token.kind === kind && name === token.name);
     if (isTaken) return reply(fail("bad-parameter", `there is a token named ${token.name}; revoke it first`));
@@ -276,10 +276,11 @@ export class Access implements AccessControl, TokenAdmin {
    * members still reject the tokens from then on.
    */
   revokeTokens(name: string, reply: Reply<number>, requester?: Requester): void {
-    this.onQuorum((done) => this.#revoke(name, done), reply, { isUrgent: true, requester });
+    this.onQuorum((done) => this.revokeOwn(name, done), reply, { isUrgent: true, requester });
   }
 
-  #revoke(name: string, reply: Reply<number>): void {
+  /** Like {@link revokeTokens}, but replies as soon as the change is on this member's disk. */
+  revokeOwn(name: string, reply: Reply<number>): void {
     const found = this.tokens().filter((record) => record.name === name || record.id === name);
     if (found.length === 0) return reply(fail("not-found", "no token has this name or id"));
     let open = found.length;
@@ -367,6 +368,10 @@ export function credentialOf({ credential }: Hello, certified: Certified | undef
   return { token: credential, certificate: certified?.role === "client" ? certified.names[0] : undefined };
 }
 
+const GRANTS_UNCHECKED = fail(
+  "bad-parameter",
+  "this cluster asks for no tokens, so it would not check grants, and each user could read every key: start it with --auth",
+);
 const NOT_KEPT = fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown");
 
 /** A client that has sent a valid token. */

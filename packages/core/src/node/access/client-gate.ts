@@ -10,6 +10,7 @@ import {
   withWriterOf,
   type Caller,
   type Needs,
+  type Refusal,
 } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { BucketNames, namesOf, SLASH } from "../../base/key-id.js";
@@ -20,9 +21,11 @@ import type { Link } from "../../ports/network.js";
 import { rightsFor } from "../../wire/put-messages.js";
 import { descriptors, type Hello, type Message } from "../../wire/messages.js";
 import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
+import { subscriptionRequestOf } from "../api/subscriptions.js";
 import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
+import { purgeScopeOf } from "../../versions/operation.js";
 import { refusalOfValue, refusalOfValues, withResultLimit } from "../shares/demands.js";
 import { whereFrom, credentialOf } from "./access.js";
 
@@ -77,6 +80,9 @@ export class ClientGate {
         ? this.#refuse("forbidden", message, link, caller, noScopeText(caller, ["list"], undefined))
         : { ...message, bucket: scope.bucket ?? "", tableBucket: scope.tableBucket };
     }
+    const allowed = "lacksList" in message ? subscriptionRequestOf(caller, message) : undefined;
+    if (allowed?.ok === false)
+      return this.#refuse(allowed.failure.code as Refusal, message, link, caller, allowed.failure.detail);
     const bucket = this.#bucketOf(message);
     const refused = message.kind === "transact" ? refusalOfTransaction(caller, message.operations) : undefined;
     if (refused !== undefined) return this.#refuse(refused.code, message, link, caller, refused.detail);
@@ -90,7 +96,7 @@ export class ClientGate {
       return this.#refuse("forbidden", message, link, caller, refusalText("forbidden", "token"));
     const tooLarge = caller.limits === undefined ? undefined : refusalOfSize(caller, message);
     if (tooLarge !== undefined) return tooLarge;
-    if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
+    if (needs === "configure")
       this.#log("info", "audit", {
         ...whereFrom(link),
         by: caller.name,
@@ -102,7 +108,7 @@ export class ClientGate {
     if (message.kind === "put")
       return this.#names.put(caller.name, withWriterOf(caller, withResultLimit(caller, message)));
     if (message.kind === "client-puts") return this.#names.puts(caller.name, withWriterOf(caller, message));
-    return message;
+    return allowed?.value ?? message;
   }
 
   #callerOf({ hello, certified }: Pick<Link, "hello" | "certified">): Caller | undefined {
@@ -140,8 +146,11 @@ export class ClientGate {
 function keysOf(primitives: Primitives, message: Message): readonly Keys[] {
   switch (message.kind) {
     case "get":
-    case "put":
-      return message.id.includes(SLASH) ? [{ key: namesOf(primitives, message.id).key }] : WHOLE_BUCKET;
+    case "put": {
+      if (!message.id.includes(SLASH)) return WHOLE_BUCKET;
+      const { key } = namesOf(primitives, message.id);
+      return [message.kind === "put" && purgeScopeOf(message.operation) === "prefix" ? { prefix: key } : { key }];
+    }
     case "client-puts":
       return message.entries.length === 0
         ? WHOLE_BUCKET

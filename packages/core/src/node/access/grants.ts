@@ -61,9 +61,8 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
   if (problem !== undefined) return problem;
   const entries = allow as GrantListEntry[];
-  // Release 0.4 ignores the JWT claim `limits`, so an existing application may use that name for its own data. The
-  // claim is therefore read only if the grant was evidently made for a later release: the claim has a field of
-  // `GrantLimits`, or an entry of the grant has a list of buckets, keys or prefixes, which release 0.4 rejects (I1281).
+  // A JWT that another library has signed may use the claim `limits` for the application's own data. So the claim is
+  // read only if it is evidently meant for Kvorum: it has a field of `GrantLimits`, or an entry has a list (I1281).
   const own = namesLimit(claim) || entries.some(hasList) ? claim : undefined;
   const wrongLimit = grantLimitsProblem(own);
   if (wrongLimit !== undefined) return wrongLimit;

@@ -35,8 +35,8 @@ export class MemberProofs {
    * Adds to this member's `greeting` what is needed to authenticate a connection between members. Each side must prove
    * that it has the cluster's shared key.
    *
-   * If this member opens the connection, and the other side supports it, the greeting gets a challenge: random bytes
-   * that the other side's proof must cover. Otherwise it gets this member's proof in the form of older releases, which
+   * If this member opens the connection, and knows from gossip that the other side has the key, the greeting gets a
+   * challenge: random bytes that the other side's proof must cover. Otherwise it gets this member's *fixed* proof, which
    * is the same on every connection.
    *
    * `to` is the address to which this member is opening a connection, or the other side's greeting if this member has
@@ -80,8 +80,7 @@ export class MemberProofs {
 
   /**
    * Whether the member that opened a connection has proved that it has the cluster's shared key. `own` is this member's
-   * greeting with its random challenge. It is undefined if none was sent, in which case the fixed proof of older
-   * releases is checked.
+   * greeting with its random challenge. It is undefined if none was sent, in which case the fixed proof is checked.
    */
   isProvenOpener(opener: Hello, own: Hello | undefined): boolean {
     if (own === undefined) return this.#isProvenAsOld(opener);
@@ -121,7 +120,7 @@ export class MemberProofs {
 
   /**
    * Whether every member that may be at this address supports authentication by a random challenge for each connection,
-   * instead of only the fixed proof of older releases. If no member has published the address, any member could be
+   * instead of only the fixed proof. If no member has published the address, any member could be
    * there, so all of them must.
    */
   #areAbleAt(to: Address): boolean {

@@ -13,9 +13,8 @@ import { followingContext, parseFollowingContext } from "../../versions/followin
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
 import type { OperationTag, PutCommand, Transact } from "../../wire/messages.js";
-import { operationTag } from "../../wire/operation-tag.js";
+import { operationTag, operationTagOf, saveIdOf } from "../api/operation-tag.js";
 import type { Names } from "../api/names.js";
-import { formerTagOfKey, underBothNames, type Upgrade } from "./release-0.2/former-names.js";
 
 const NOTHING: Uint8Array = new Uint8Array();
 
@@ -26,30 +25,28 @@ export class WriteNames implements Names {
    */
   #last = { token: "", head: NOTHING, hash: NOTHING };
 
-  constructor(
-    readonly primitives: Primitives,
-    readonly releases: Upgrade,
-  ) {}
+  constructor(readonly primitives: Primitives) {}
 
   put(token: string, put: PutCommand): PutCommand {
     const sent = put.operation;
     if (sent === undefined || token === "") return put;
-    const tag = this.#tagOf(token, put, sent);
-    const operation = isPlain(put) ? underBothNames(this.releases, put, tag, () => sent) : tag;
+    const operation = this.#tagOf(token, put, sent);
     return { ...put, operation, context: this.#contextOf(token, put) };
   }
 
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand {
-    const { primitives, releases } = this;
     // For a write without a causal context, the command line sends the special context `current` ("replace whatever is
     // there"), whereas a program sends none. Compute the write's checksum as if both had sent none, so that a retry
     // through the other interface is recognised as the same write.
     const checked = isPlain(put) && isCurrentContext(put.context) ? { ...put, context: NOTHING } : put;
-    const sent = operationTag(primitives, idempotencyKey, checked, attempt);
-    const tag = this.#tagOf(token, put, sent);
-    const former = (): OperationTag => formerTagOfKey(primitives, token, put, idempotencyKey);
-    const operation = isPlain(put) ? underBothNames(releases, put, tag, former) : tag;
+    const sent = operationTag(this.primitives, idempotencyKey, checked, attempt);
+    const operation = this.#tagOf(token, put, sent);
     return { ...put, operation, context: this.#contextOf(token, put) };
+  }
+
+  save(token: string, put: PutCommand, readName: string, attempt: number | undefined): PutCommand {
+    const operation = operationTagOf(this.primitives, saveIdOf(this.primitives, readName), put, attempt);
+    return this.put(token, { ...put, operation });
   }
 
   puts(token: string, batch: ClientPuts): ClientPuts {

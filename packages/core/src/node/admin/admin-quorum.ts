@@ -21,7 +21,6 @@ import { isWhole } from "../membership/catch-up.js";
 import type { FactStore } from "../membership/facts/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
-import type { Releases } from "../membership/members/releases.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
 
@@ -31,7 +30,6 @@ export interface AdminQuorumOptions {
   readonly facts: FactStore;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly releases: Pick<Releases, "protocolOf">;
   readonly storage: Pick<WatchedStorage, "stalledMs">;
   readonly attempts: Pick<Attempts, "refusalOfChange">;
 }
@@ -54,11 +52,6 @@ export interface ChangeRules {
   readonly isUrgent?: boolean;
   /** Whether to exchange facts with all members that are up before the change, instead of only a majority. */
   readonly hearsAll?: boolean;
-  /**
-   * The name of a feature of release 0.4 that the change uses. If set, the change is refused while any member runs an
-   * older release. See {@link AdminQuorum.releaseRefusal}.
-   */
-  readonly novelty?: string | undefined;
 }
 
 /**
@@ -171,7 +164,7 @@ export class AdminQuorum {
    */
   *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
     const { scope } = this.#options;
-    const { counts = everyMember, isUrgent = false, hearsAll = false, novelty } = rules;
+    const { counts = everyMember, isUrgent = false, hearsAll = false } = rules;
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
@@ -181,8 +174,6 @@ export class AdminQuorum {
     if (!isMet && (!isUrgent || before.ownProblem !== undefined))
       return this.lateRefusal(rules.requester) ?? notMet(before, "none");
 
-    const refusal = novelty === undefined ? undefined : yield* this.releaseRefusal(novelty);
-    if (refusal !== undefined) return refusal;
     const late = this.lateRefusal(rules.requester);
     if (late !== undefined) return late;
 
@@ -224,23 +215,6 @@ export class AdminQuorum {
   *hearMajority(): Task<Outcome<true>> {
     const tally = yield* this.#hear("a majority to tell its changes", everyMember, () => false);
     return tally.received >= tally.needed ? ok(true) : notMet(tally, "none");
-  }
-
-  /**
-   * Returns a refusal if any member runs a release older than 0.4, for a feature that 0.4 introduced. `novelty` is the
-   * feature's name for the message, in the plural.
-   */
-  *releaseRefusal(novelty: string): Task<Outcome<never> | undefined> {
-    const { membership, releases } = this.#options;
-    const earlier = (): string[] =>
-      membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
-    // If some members seem to run an older release, the feature `novelty` must be refused. But exchange facts with all
-    // members first, because this node may not have heard yet which release a newly joined or newly upgraded member
-    // runs.
-    if (earlier().length > 0) yield* this.reachAll();
-    if (earlier().length === 0) return undefined;
-    const detail = `${novelty} need every member to run release 0.4 or later; upgrade ${earlier().join(", ")}`;
-    return fail("bad-parameter", detail);
   }
 
   /**

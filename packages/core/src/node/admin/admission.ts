@@ -5,20 +5,18 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { memberProblem } from "../../base/names.js";
 import { wait, type Task } from "../../base/task.js";
-import { isNarrow } from "../../links/narrowing.js";
 import type { Link } from "../../ports/network.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Member } from "../../ring/members.js";
 import { WEIGHT_MAX, type MembershipEvent } from "../../ring/membership-log.js";
 import { warnTooFewReplicas } from "../../ring/too-few-replicas.js";
-import { RELEASE } from "../../wire/frame.js";
 import type { Join, Message } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Boot } from "../boot/boot.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/placement/assignment-table.js";
 import { zoneProblem } from "../membership/facts/facts.js";
-import type { LinkFacts } from "../membership/link-facts.js";
+import { oldJoinerRefusal } from "../membership/members/too-old.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
@@ -38,7 +36,6 @@ export interface AdmissionOptions {
   readonly assignments: AssignmentTable;
   readonly requests: AdminRequests;
   readonly boot: Boot;
-  readonly linkFacts: LinkFacts;
 }
 
 export class Admission {
@@ -58,13 +55,8 @@ export class Admission {
    * failure it asks again, here or at another member.
    */
   admit(join: Join, { hello: { credential: token } }: Link, reply: Reply<Message>): void {
-    if (join.protocol < 3) return reply(refused(tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0")));
-    if (join.protocol < 4 && this.#options.linkFacts.all().some(({ terms }) => isNarrow(terms)))
-      return reply(
-        refused(
-          `this cluster has a link with a prefix, or a read-only one, which needs release 0.4; upgrade this node to kvorum ${RELEASE}, and start it again`,
-        ),
-      );
+    const tooOld = oldJoinerRefusal(join);
+    if (tooOld !== undefined) return reply(refused(tooOld));
     const joiner = `${join.name}/${join.instance}/${token}`;
     const replies = this.#waiting.get(joiner) ?? [];
     this.#waiting.set(joiner, replies);
@@ -149,10 +141,6 @@ export class Admission {
     const event = "members hold few replicas each; the next cluster wants more partitions";
     environment.log("warn", event, { ...warning });
   }
-}
-
-function tooEarly(release: string): string {
-  return `all members run a later release, and store values in a format that ${release} cannot read; upgrade this node to kvorum ${RELEASE}, and start it again`;
 }
 
 function placingProblem(join: Join): string | undefined {

@@ -1,5 +1,5 @@
 /** The operator's functions for buckets: changes their settings, and deletes them. */
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome, abridged } from "../../base/failure.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { bucketCommand, isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import type { Requester } from "../../base/requester.js";
@@ -16,8 +16,12 @@ import type { Membership } from "../membership/membership.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { BucketSweeper } from "../tombstones/bucket-sweeper.js";
 import type { AdminQuorum } from "./admin-quorum.js";
+import { schemaText } from "../api/schema-setting.js";
+import { hasRelease06 } from "../membership/facts/release-0.6.js";
+import type { Environment } from "../environment.js";
 
 export interface BucketAdminOptions {
+  readonly environment: Pick<Environment, "primitives">;
   readonly facts: FactStore;
   readonly membership: Membership;
   readonly buckets: Buckets;
@@ -58,10 +62,12 @@ export class BucketAdmin {
   *#set(bucket: string, edit: BucketEdit, requester?: Requester): Task<Outcome<true>> {
     const { buckets, linkFacts } = this.#options;
     const { parts } = edit;
+    const taken = edit.ifAbsent === true ? yield* this.#takenRefusal(bucket) : undefined;
+    if (taken !== undefined) return taken;
     const altered = alteredBy(buckets.wholeChangeOf(bucket, edit), buckets.config(bucket));
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), altered);
     if (refusal === undefined) return yield* this.apply(bucket, edit, requester);
-    if (parts?.merge === undefined || parts.mode === "patch") return refusal;
+    if (parts?.merge === undefined || parts.mode === "set" || parts.mode === "patch") return refusal;
     // An application declares its merge rules and indexes in its code, and its client adds them to the bucket. Here a
     // link forbids that, because the bucket takes its merge rules from the other site. Refusing the whole request would
     // also refuse the indexes, which each site may choose for itself. So leave out the merge rules, and apply the rest.
@@ -79,12 +85,22 @@ export class BucketAdmin {
     if (problem !== undefined) return fail("bad-parameter", problem);
     const refusal =
       this.#kindRefusal(bucket, change) ??
-      (yield* this.#indexesRefusal(bucket, change)) ??
+      this.#indexesRefusal(bucket, change) ??
+      this.#schemaRefusal(bucket, change) ??
       (yield* this.#keysRefusal(bucket, change));
-    return (
-      refusal ??
-      (yield* wait<Outcome<true>>((done) => buckets.set(bucket, edit, done, () => quorum.lateRefusal(requester))))
-    );
+    // Another request may have created the bucket while this one was waiting.
+    const late = (): Outcome<never> | undefined =>
+      edit.ifAbsent === true && buckets.isConfigured(bucket) ? exists(bucket) : quorum.lateRefusal(requester);
+    return refusal ?? (yield* wait<Outcome<true>>((done) => buckets.set(bucket, edit, done, late)));
+  }
+
+  /** Refuses to create a bucket that exists. A bucket also exists without settings, as soon as it has a key (I1757). */
+  *#takenRefusal(bucket: string): Task<Outcome<never> | undefined> {
+    const { buckets, lister } = this.#options;
+    if (buckets.isConfigured(bucket)) return exists(bucket);
+    const has = yield* hasKeys(lister, bucket, EMPTY_CHECK_MS);
+    if (!has.ok) return has;
+    return has.value ? exists(bucket) : undefined;
   }
 
   /**
@@ -94,8 +110,25 @@ export class BucketAdmin {
    * requires an ordered bucket, where a key has many items. Checking that when the index is set is enough, because a
    * bucket stays ordered until it is deleted.
    */
-  *#indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Task<Outcome<never> | undefined> {
-    const { buckets, quorum } = this.#options;
+  #schemaRefusal(bucket: string, { schema }: BucketChange): Outcome<never> | undefined {
+    if (!schema) return undefined;
+    const { facts, membership, buckets } = this.#options;
+    if (bucket === SYSTEM_BUCKET) return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself`);
+    if (hasRelease06(facts.gossip, membership.memberTable.ring.members))
+      return fail(
+        "bad-parameter",
+        "a member still runs 0.6.0, and would not enforce a schema; upgrade all members first",
+      );
+    const text = schemaText(schema);
+    const { schema: old } = buckets.config(bucket);
+    if (old !== undefined && schemaText(old) === text) return undefined;
+    const { schemas } = this.#options.environment.primitives;
+    const problem = schemas === undefined ? "this node has no validator" : schemas.problemOf(text);
+    return problem === undefined ? undefined : fail("bad-parameter", abridged(`the schema is refused: ${problem}`));
+  }
+
+  #indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Outcome<never> | undefined {
+    const { buckets } = this.#options;
     const named = Object.entries(indexes ?? {});
     if (named.length === 0) return undefined;
     if (bucket === SYSTEM_BUCKET)
@@ -105,9 +138,7 @@ export class BucketAdmin {
       const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;
       return fail("bad-parameter", detail);
     }
-    // Refuse secondary indexes while any member runs release 0.3. Such a member would pass the setting on by gossip,
-    // but maintain no index entries, and would close the connection of a client that queries the index (I1005).
-    return yield* quorum.releaseRefusal("indexes");
+    return undefined;
   }
 
   /** Refuses a change that makes a bucket strongly consistent or ordered, unless the bucket is empty (I355). */
@@ -213,6 +244,10 @@ function kindGained(config: BucketConfig, { consistency, ordered }: BucketChange
   const isOrdering = ordered === true && config.ordered !== true;
   const isMakingConsistent = consistency === "consistent" && config.consistency !== "consistent";
   return [isOrdering && "ordered", isMakingConsistent && "consistent"].filter(Boolean).join(" and ");
+}
+
+function exists(bucket: string): Outcome<never> {
+  return fail("exists", `the bucket ${bucket} already exists`);
 }
 
 function ofTable(bucket: string, operation: string): Outcome<never> {

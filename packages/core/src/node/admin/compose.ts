@@ -22,6 +22,7 @@ import { RiskReport, type RiskReportOptions } from "./risk-report.js";
 import { RoomWatch, type RoomWatchOptions } from "./room-watch.js";
 import { Strays, type StraysOptions } from "./strays.js";
 import { TableAdmin } from "./table-admin.js";
+import { PurgeSpread, type PurgeSpreadOptions } from "./purge-spread.js";
 import { MembersHistory, type MembersHistoryOptions } from "./value-history.js";
 
 type Options = AdminQuorumOptions &
@@ -37,6 +38,7 @@ type Options = AdminQuorumOptions &
   RiskReportOptions &
   RoomWatchOptions &
   StraysOptions &
+  PurgeSpreadOptions &
   MembersHistoryOptions;
 type MadeHere =
   | "scope"
@@ -50,6 +52,7 @@ type MadeHere =
   | "strays"
   | "collections"
   | "riskReport"
+  | "purgeSpread"
   | "adoption";
 type OfLinks = "links" | "reports" | "positions";
 type OfRequests = Pick<Options, "intake" | "replicaService">;
@@ -94,9 +97,11 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
   const fallbacksOf = (partition: number): readonly string[] =>
     healthyFallbacks({ ...environment, membership, placements }, partition);
   const roomWatch = new RoomWatch(node);
+  const purgeSpread = new PurgeSpread(node);
 
   return {
     requests,
+    quorum,
     confirmations,
     bucketAdmin,
     overview,
@@ -108,7 +113,7 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     membershipAdmin: new MembershipAdmin({ ...changing, riskReport }),
     repairAdmin: new RepairAdmin(node),
     explainer: new Explainer({ ...node, fallbacksOf }),
-    valueHistory: new MembersHistory(node),
+    valueHistory: new MembersHistory({ ...node, purgeSpread }),
     /**
      * Runs `make`, which publishes facts, as an administrative change: `reply` is called once a majority of the members
      * has those facts, or that has failed. A link to another site uses this to change its own facts while the two sites
@@ -129,6 +134,7 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     start(): void {
       new DeletionExpiry(changing).start(jobs.scope("expiry of bucket deletions"));
       jobs.add("full disk watch", roomWatch.run());
+      jobs.add("purges", purgeSpread.run());
     },
   };
 }

@@ -5,10 +5,7 @@ import type { JobsView, JobView, MemberJobs } from "../api/jobs.js";
 import type { Jobs } from "../jobs.js";
 import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
 
-/**
- * The topic under which members send their jobs, as a JSON report (api-reports.ts). A member that runs release 0.3 does
- * not know the topic, and responds with an empty report.
- */
+/** The topic under which members send their jobs, as a JSON report (api-reports.ts). */
 export const JOBS_TOPIC = "jobs";
 
 export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutMs: number): Task<Outcome<JobsView>> {
@@ -21,9 +18,8 @@ export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutM
   const viewOf = (node: string): MemberJobs => {
     if (node === self) return { node, state: "reported", jobs: own };
     const said = replies.get(node);
-    if (said?.kind !== "report-said") return { node, state: "unreachable", jobs: [] };
-    const jobs = jobsIn(said.json);
-    return jobs === undefined ? { node, state: "unsupported", jobs: [] } : { node, state: "reported", jobs };
+    const jobs = said?.kind === "report-said" ? jobsIn(said.json) : undefined;
+    return jobs === undefined ? { node, state: "unreachable", jobs: [] } : { node, state: "reported", jobs };
   };
   // Include this node even if it is not in the member table, as when it is joining or has left. Its jobs may be why the
   // operator asks.

@@ -15,7 +15,7 @@ import {
   widerProblem,
   type SiteLink,
 } from "../../links/link.js";
-import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, type Narrowing } from "../../links/narrowing.js";
+import { coverageText, isSameNarrowing, linkPrefixProblem, type Narrowing } from "../../links/narrowing.js";
 import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
@@ -59,8 +59,6 @@ export class LinkChecks {
   *refusalOf(wanted: WantedLink, known: SiteLink | undefined): Task<Outcome<never> | undefined> {
     let refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
     if (wanted.readOnly && wanted.merge) refusal ??= NO_READ_ONLY_MERGE;
-    if (!known && isNarrow(wanted))
-      refusal ??= yield* this.options.quorum.releaseRefusal("links with a prefix, and read-only ones,");
     for (const bucket of known ? [] : wanted.buckets) refusal ??= yield* this.#bucketRefusal(bucket, wanted);
     return refusal;
   }

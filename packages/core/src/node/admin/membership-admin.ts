@@ -19,6 +19,7 @@ import type { ChangeView, MemberChange, RemovalFlags, RemovalView, StayView } fr
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
+import type { SubscriptionFacts } from "../membership/subscription-facts.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
 import type { RiskReport } from "./risk-report.js";
@@ -57,6 +58,7 @@ interface Survey {
 export interface MembershipAdminOptions extends Members {
   readonly placements: Placements;
   readonly buckets: Pick<Buckets, "hasConsistent">;
+  readonly subscriptionFacts: Pick<SubscriptionFacts, "reportLostMajority">;
   readonly quorum: AdminQuorum;
   readonly rebalancing: Pick<Rebalancing, "waitingFor" | "transferService">;
   readonly riskReport: Pick<RiskReport, "askMembers">;
@@ -148,6 +150,7 @@ export class MembershipAdmin {
     if (view.losesWrites === true && !loseWrites) {
       return fail("majority-lost", `${this.#lossText(name)} ${advice.removeMajority(name)}`);
     }
+    if (this.#losesMajority(name, [], new Map())) this.#options.subscriptionFacts.reportLostMajority();
     const instance = membership.memberTable.instanceOf(name) ?? 0;
     return yield* this.#record({ kind: "removed", name, instance }, view, requester);
   }
@@ -210,8 +213,11 @@ export class MembershipAdmin {
    * its data for that partition (I363).
    */
   #losesWrites(name: string, alsoGone: readonly string[], emptied: Emptied): boolean {
-    const { environment, membership, placements, buckets } = this.#options;
-    if (!buckets.hasConsistent) return false;
+    return this.#options.buckets.hasConsistent && this.#losesMajority(name, alsoGone, emptied);
+  }
+
+  #losesMajority(name: string, alsoGone: readonly string[], emptied: Emptied): boolean {
+    const { environment, membership, placements } = this.#options;
     const isGone = (owner: string): boolean =>
       owner === name || alsoGone.includes(owner) || !membership.memberTable.isCounted(owner);
     for (let partition = 0; partition < environment.identity.partitions; partition++) {

@@ -10,12 +10,15 @@ import { decodeDiscards } from "../../merging/write/discard-codec.js";
 import { formatDot } from "../../versions/actor.js";
 import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
+import { PAST_KINDS, type PastKind } from "../../wire/history-messages.js";
 import type { PastVersion, Reply, ValueHistory } from "../api/api.js";
 import type { Placements } from "../membership/placement/placements.js";
-import { PAST_KINDS, historyRequest, type PastKind } from "../replica/history-request.js";
+import { historyCheckOf } from "../replica/overwritten-values.js";
+import type { Purges } from "../replica/purges.js";
 import type { States } from "../replica/states.js";
 import type { ReplicaService } from "../requests/replica-service.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";
+import type { PurgeSpread } from "./purge-spread.js";
 import type { AdminRequests } from "./requests.js";
 
 export interface MembersHistoryOptions extends Members {
@@ -23,6 +26,8 @@ export interface MembersHistoryOptions extends Members {
   readonly requests: AdminRequests;
   readonly states: States;
   readonly replicaService: ReplicaService;
+  readonly purges: Purges;
+  readonly purgeSpread: PurgeSpread;
 }
 
 interface Kept {
@@ -42,8 +47,13 @@ export class MembersHistory implements ValueHistory {
   }
 
   *#read(id: Uint8Array, timeoutMs: number): Task<Outcome<readonly PastVersion[]>> {
-    const { text } = this.#options.environment.primitives;
-    const kept = (yield* all(PAST_KINDS.map((kind) => this.#gather(id, kind, timeoutMs)))).flat();
+    const { environment, purges, purgeSpread } = this.#options;
+    const { text } = environment.primitives;
+    // A member that has missed a purge still has the values, so they are left out here.
+    const gathering = PAST_KINDS.map((kind) => this.#gather(id, kind, timeoutMs));
+    const found = yield* all<Kept[] | void>([purgeSpread.catchUp(timeoutMs), ...gathering]);
+    const purgedUpTo = purges.stampOf(id);
+    const kept = found.flatMap((each) => each ?? []).filter(({ version }) => version.stamp > purgedUpTo);
     kept.sort((a, b) => compareAge(b.version, a.version));
     const pastOf = ({ kind, version }: Kept): PastVersion[] =>
       kind === "discarded" ? candidatesIn(version, text) : [{ ...version, name: formatDot(version.dot) }];
@@ -52,7 +62,8 @@ export class MembersHistory implements ValueHistory {
 
   *#gather(id: Uint8Array, kind: PastKind, timeoutMs: number): Task<Kept[]> {
     const { placements, states, replicaService } = this.#options;
-    const message = { kind: "peek", id: historyRequest(states, placements.keyOf(id), kind) } as const;
+    const { hash } = placements.keyOf(id);
+    const message = { kind: "history", of: kind, hash, check: historyCheckOf(states, id) } as const;
     const replies = yield* askMembers(this.#options, reachable(this.#options), message, timeoutMs, (answer) =>
       replicaService.handle(message, answer),
     );

@@ -5,7 +5,7 @@
 import type { MayList } from "../../access/rights.js";
 import type { Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
-import type { KeyId, KeyKind } from "../../base/key-id.js";
+import type { KeyId, KeyKind, KeyNames } from "../../base/key-id.js";
 import type { Discard } from "../../merging/write/discard-codec.js";
 import type { ChangesSetting, MergeRules } from "../../merging/values/rules.js";
 import type { MergeSettings } from "../../merging/read/settings.js";
@@ -18,17 +18,18 @@ import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Attempts } from "./attempts.js";
-import type { BackupPauseApi } from "./backup-pause.js";
 import type { FindQuery, FoundPage, IndexListQuery, IndexView } from "./bucket-indexes.js";
 import type { CutApi } from "./cuts.js";
 import type { Functions } from "./functions.js";
 import type { IndexSettings } from "./index-settings.js";
+import type { JsonSchema } from "./schema-setting.js";
 import type { JobsView } from "./jobs.js";
 import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
 import type { Shares } from "./shares.js";
+import type { SubscriptionApi } from "./subscriptions.js";
 import type { WatchApi } from "./watch.js";
 import type {
   ClusterView,
@@ -81,13 +82,15 @@ export interface BucketConfig extends MergeSettings {
   readonly ttl?: number | undefined;
   /** The secondary indexes that `find` searches, keyed by name. Absent if the bucket has none. */
   readonly indexes?: IndexSettings | undefined;
+  /** The JSON Schema that the nodes enforce on every write of a client. */
+  readonly schema?: JsonSchema | undefined;
 }
 
 /**
  * A change to a bucket's settings. Fields that are left out remain unchanged. With a `ttl` of 0 or null, values do not
  * expire by default.
  */
-export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes" | "indexes">> & {
+export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes" | "indexes" | "schema">> & {
   /** After how many seconds values expire by default; 0 or null: never. */
   readonly ttl?: number | null;
   /** Replaces all of the bucket's merge rules; null or `{}` removes them. */
@@ -98,13 +101,19 @@ export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "c
    * rebuilt.
    */
   readonly indexes?: IndexSettings | null | undefined;
+  /** Null removes the schema. */
+  readonly schema?: JsonSchema | null | undefined;
 };
 
 /**
  * A change to a bucket's settings that may also add or change individual merge rules and indexes, in `parts`. If
  * `parts` has `merge` or `indexes`, the change must not also replace that whole setting.
  */
-export type BucketEdit = BucketChange & { readonly parts?: SettingParts | undefined };
+export type BucketEdit = BucketChange & {
+  readonly parts?: SettingParts | undefined;
+  /** Fails with `exists` if the bucket has settings or keys. Only the HTTP API offers it. */
+  readonly ifAbsent?: boolean;
+};
 
 /**
  * Changes to individual merge rules (keyed by path) and indexes (keyed by name). Rules and indexes that are not listed
@@ -117,9 +126,10 @@ export interface SettingParts {
    * - `add`: a rule or an index is set only if the bucket has none yet for that path or name.
    * - `restore`: like `add`, but only for a rule or an index that was lost because the whole bucket was deleted. One
    *   that an operator has removed stays removed.
-   * - `patch`: they are applied as a JSON Merge Patch, so they can also replace or remove existing ones.
+   * - `set`: each replaces the rule or the index of its path or name, and `null` removes that.
+   * - `patch`: like `set`, but as a JSON Merge Patch, so an index keeps the fields that are left out.
    */
-  readonly mode: "add" | "restore" | "patch";
+  readonly mode: "add" | "restore" | "set" | "patch";
   readonly merge?: Readonly<Record<string, unknown>> | undefined;
   readonly indexes?: Readonly<Record<string, unknown>> | undefined;
 }
@@ -168,6 +178,13 @@ export interface ValueHistory {
   read(id: Uint8Array, timeoutMs: number, reply: Reply<readonly PastVersion[]>): void;
 }
 
+/** What a purge has erased. With `isPrefix`, that is the history of all keys which begin with `key`. */
+export interface Purged extends KeyNames {
+  readonly isPrefix: boolean;
+  /** The time of the purge, in milliseconds since the epoch. */
+  readonly atMs: number;
+}
+
 export interface NodeApi {
   readonly apiReports: Reports;
   /**
@@ -175,13 +192,15 @@ export interface NodeApi {
    * deletion is acknowledged only after the hook has called `done`.
    */
   afterDeletion?: (bucket: string, done: () => void) => void;
+  /** A hook that is called on each owner of a key that was purged, so that an API can erase its own copies. */
+  afterPurge?: (purged: Purged) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
+  readonly subscriptions: SubscriptionApi;
   readonly shares: Shares;
   readonly links: LinkApi;
   readonly linkAdmin: LinkAdminApi;
   readonly cuts: CutApi;
-  readonly backupPauses: BackupPauseApi;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
   /**
@@ -194,6 +213,8 @@ export interface NodeApi {
    * replaces no value (I1130).
    */
   contextOfNothing(id: Uint8Array): Uint8Array;
+  /** Whether some member may still run release 0.6. */
+  hasRelease06(): boolean;
   /**
    * Derives the tag by which a write and its retries are recognized, from the idempotency key and the write's content.
    * `attempt` is 1 for the first attempt; undefined means that there may have been earlier attempts.

@@ -10,35 +10,74 @@ import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/values/rules.js";
 import { consistencies, type BucketChange, type BucketConfig, type BucketEdit } from "./api.js";
 import { indexSettingsProblem } from "./index-settings.js";
+import { schemaProblem } from "./schema-setting.js";
 
-/**
- * The settings of a bucket that can change, with their defaults. Members store and merge each setting separately, under
- * the name that it has here. `consistency` and `ordered` are stored in the same way, but only ever with the values
- * `consistent` and `true`, so that no later change can undo them (I355).
- */
-export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | "ordered">> = {
-  r: "quorum",
-  w: "quorum",
-  conflicts: "siblings",
-  ttl: null,
-  merge: null,
-  changes: changesSettings[0],
-  indexes: null,
+export type SettingName = keyof BucketChange;
+/** An object that names every setting. An interface ends its list of them with `satisfies EverySetting`. */
+export type EverySetting = Record<SettingName, unknown>;
+
+interface Setting<Name extends SettingName> {
+  /**
+   * What a bucket has unless it is set. `consistency` and `ordered` have none: they are only ever stored with the values
+   * `consistent` and `true`, so that no later change can undo them (I355).
+   */
+  readonly default: BucketChange[Name];
+  /** Checks a value other than undefined. `n` is the cluster's number of replicas, if the caller knows it. */
+  problem(value: Exclude<BucketChange[Name], undefined>, n: number | undefined): string | false | undefined;
+}
+
+/** The settings of a bucket that can change. Members store and merge each separately, under the name that it has here. */
+const SETTINGS: { readonly [Name in SettingName]-?: Setting<Name> } = {
+  r: { default: "quorum", problem: (r, n) => quorumArgProblem("r", r, n) },
+  w: { default: "quorum", problem: (w, n) => quorumArgProblem("w", w, n) },
+  conflicts: {
+    default: "siblings",
+    problem: (mode) =>
+      mode !== "siblings" && mode !== "lww" && `conflicts is "siblings" or "lww", not ${JSON.stringify(mode)}`,
+  },
+  ttl: { default: null, problem: (ttl) => ttl !== null && ttlProblem(ttl) },
+  merge: { default: null, problem: (rules) => rules !== null && mergeRulesProblem(rules) },
+  changes: {
+    default: changesSettings[0],
+    problem: (changes) =>
+      !changesSettings.includes(changes) &&
+      `changes is one of ${changesSettings.join(", ")}, not ${JSON.stringify(changes)}`,
+  },
+  indexes: { default: null, problem: (indexes) => indexes !== null && indexSettingsProblem(indexes) },
+  schema: { default: null, problem: (schema) => schema !== null && schemaProblem(schema) },
+  consistency: {
+    default: undefined,
+    problem: (consistency) =>
+      !consistencies.includes(consistency) &&
+      `consistency is "available" or "consistent", not ${JSON.stringify(consistency)}`,
+  },
+  ordered: {
+    default: undefined,
+    problem: (ordered) => typeof ordered !== "boolean" && `ordered is true or false, not ${JSON.stringify(ordered)}`,
+  },
 };
+
+export const settingNames = Object.keys(SETTINGS) as readonly SettingName[];
+
+export const defaultBucketSettings = Object.fromEntries(
+  Object.entries(SETTINGS).flatMap(([name, setting]) =>
+    setting.default === undefined ? [] : [[name, setting.default]],
+  ),
+) as Required<Omit<BucketChange, "consistency" | "ordered">>;
 
 /** The settings whose entries (individual merge rules and indexes) can also be changed one by one. */
 export const PARTED = ["merge", "indexes"] as const;
 export type Parted = (typeof PARTED)[number];
 
 export function isSettingName(name: string): boolean {
-  return name === "consistency" || name === "ordered" || Object.hasOwn(defaultBucketSettings, name);
+  return Object.hasOwn(SETTINGS, name);
 }
 
 /**
  * The field names that a change of settings may have. `n` cannot be changed, but is allowed and ignored, so that a
  * program can pass back the settings that it has read.
  */
-const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings), "consistency", "ordered"];
+export const changeNames: readonly string[] = ["n", ...settingNames];
 
 /** The kind of key that a bucket with these settings has: eventually or strongly consistent, and plain or ordered. */
 export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consistency" | "ordered">): KeyKind {
@@ -50,39 +89,37 @@ export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consi
  * knows it.
  */
 export function bucketChangeProblem(change: BucketChange, n?: number): string | undefined {
-  const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered } = change;
   // TypeScript rejects an unknown field at compile time, but the caller may be plain JavaScript.
-  const unknown = Object.keys(change).find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${NAMES.join(", ")}`;
-  const problem =
-    (r === undefined ? undefined : quorumArgProblem("r", r, n)) ??
-    (w === undefined ? undefined : quorumArgProblem("w", w, n)) ??
-    (merge === undefined || merge === null ? undefined : mergeRulesProblem(merge)) ??
-    (indexes === undefined || indexes === null ? undefined : indexSettingsProblem(indexes));
-  if (problem !== undefined) return problem;
-  if (conflicts !== undefined && conflicts !== "siblings" && conflicts !== "lww") {
-    return `conflicts is "siblings" or "lww", not ${JSON.stringify(conflicts)}`;
+  const unknown = Object.keys(change).find((name) => !changeNames.includes(name));
+  if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${changeNames.join(", ")}`;
+  for (const name of settingNames) {
+    const problem = change[name] !== undefined && SETTINGS[name].problem(change[name] as never, n);
+    if (problem) return problem;
   }
-  if (changes !== undefined && !changesSettings.includes(changes))
-    return `changes is one of ${changesSettings.join(", ")}, not ${JSON.stringify(changes)}`;
-  if (consistency !== undefined && !consistencies.includes(consistency))
-    return `consistency is "available" or "consistent", not ${JSON.stringify(consistency)}`;
-  if (ordered !== undefined && typeof ordered !== "boolean")
-    return `ordered is true or false, not ${JSON.stringify(ordered)}`;
-  return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
+  return undefined;
 }
 
 /**
  * Says what is wrong with a client's change of bucket settings, like {@link bucketChangeProblem}, but also checks its
- * `parts`: the individual merge rules and indexes that a client program declares. A declaration must not replace or
- * remove existing ones, so only the modes `add` and `restore` are allowed.
+ * `parts`: the individual merge rules and indexes that a client program declares or configures.
  */
 export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number): string | undefined {
   if (parts === undefined) return bucketChangeProblem(change, n);
-  const { mode, ...added } = { ...parts };
-  if ((mode !== "add" && mode !== "restore") || PARTED.some((setting) => change[setting] !== undefined))
+  const { mode, ...named } = { ...parts };
+  const isTwice = PARTED.some((setting) => change[setting] !== undefined && named[setting] !== undefined);
+  if ((mode !== "add" && mode !== "restore" && mode !== "set") || isTwice)
     return bucketChangeProblem({ parts } as BucketChange);
-  return bucketChangeProblem(change, n) ?? bucketChangeProblem(added as BucketChange, n);
+  if (mode !== "set") return bucketChangeProblem(change, n) ?? bucketChangeProblem(named as BucketChange, n);
+  // Check each part on its own, because the limits on their number and size apply only to the result. A removal is
+  // checked with a valid definition in its place, so that a misspelled path is reported.
+  const { merge, indexes, ...others } = named;
+  const single = (setting: Parted, all: unknown, valid: unknown): object[] =>
+    Object.prototype.toString.call(all) === "[object Object]"
+      ? Object.entries(all as object).map(([name, part]) => ({ [setting]: { [name]: part === null ? valid : part } }))
+      : [{ [setting]: all }];
+  return [change, others, ...single("merge", merge, "ask"), ...single("indexes", indexes, { paths: ["/a"] })]
+    .map((each) => bucketChangeProblem(each, n))
+    .find((problem) => problem !== undefined);
 }
 
 /**

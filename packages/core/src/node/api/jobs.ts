@@ -19,7 +19,7 @@ export interface MemberJobs {
    * Whether the member has reported its jobs. `unsupported` means that it runs a release that cannot. `jobs` is empty
    * unless the state is `reported`.
    */
-  readonly state: "reported" | "unreachable" | "unsupported";
+  readonly state: "reported" | "unreachable";
   readonly jobs: readonly JobView[];
 }
 

@@ -17,6 +17,8 @@ export interface Names {
    * token. `attempt` is 1 for the first attempt, and undefined if there may have been earlier ones.
    */
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand;
+  /** Like `keyedPut`, for a write of a document that is identified by the name of its read. */
+  save(token: string, put: PutCommand, readName: string, attempt: number | undefined): PutCommand;
   puts(token: string, batch: ClientPuts): ClientPuts;
   transaction(token: string, command: Transact): Transact;
 }

@@ -246,11 +246,11 @@ export interface IndexDefinition {
    * Computes the index keys under which a value is listed, each as an array of its parts. The result is empty if the
    * value does not belong in the index. `key` is the item's key, without its sort key.
    *
-   * The function calls `onCut` if it drops index keys because of a limit. It must be pure, and must not throw. All
+   * The function must be pure, and must not throw. All
    * indexes of a bucket are called one after another with the same `value` object, so the first can parse it and cache
    * the result for the others.
    */
-  keysOf(value: IndexedValue, key: string, onCut?: () => void): readonly (readonly string[])[];
+  keysOf(value: IndexedValue, key: string): readonly (readonly string[])[];
   /**
    * Computes the value that a reader gets by merging a key's concurrent versions. That value must be indexed too,
    * because its index key may differ from those of all versions, as with a number that is merged by summing. The

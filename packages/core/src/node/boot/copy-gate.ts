@@ -16,7 +16,6 @@ import { greetingMarks, type GreetingMarks } from "../../wire/start-messages.js"
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import { refusals } from "../membership/members/refusals.js";
-import type { Releases } from "../membership/members/releases.js";
 import { PROOF_BYTES, type StartProof } from "../membership/facts/start-proof.js";
 import type { Boot } from "./boot.js";
 import type { Ticks } from "./ticks.js";
@@ -25,7 +24,6 @@ import type { Witness } from "./witness.js";
 export interface CopyGateOptions {
   readonly environment: Environment;
   readonly membership: Membership;
-  readonly releases: Releases;
   readonly proof: StartProof;
   readonly boot: Boot;
   readonly ticks: Ticks;
@@ -37,12 +35,6 @@ export interface CopyGateOptions {
    */
   readonly onRefused: (reason: string) => void;
 }
-
-/**
- * The first protocol version whose handshake can contain *marks*: the numbers and random ids of members' starts, each
- * signed by the member that was started. Members of earlier releases cannot read such a handshake.
- */
-export const MARKS_PROTOCOL = 6;
 
 export class CopyGate {
   readonly #options: CopyGateOptions;
@@ -66,16 +58,13 @@ export class CopyGate {
    * last start that this node knows of it. The receiver looks for its own, and so can tell whether this node has been
    * working with another copy of the receiver's data directory.
    *
-   * Any member may have that address by now, so many members are included. Returns undefined if the receiver's release
-   * may be too old to read the data.
+   * Any member may have that address by now, so many members are included.
    */
-  marksFor(address: Address): Uint8Array | undefined {
-    const { environment, membership, releases } = this.#options;
+  marksFor(address: Address): Uint8Array {
+    const { environment, membership } = this.#options;
     const { memberTable } = membership;
     const others = memberTable.members().filter(({ name }) => name !== environment.self);
     const there = others.filter(({ name }) => memberTable.addressOf(name)?.address === address);
-    if ((there.length > 0 ? there : others).some(({ name }) => releases.protocolOf(name) < MARKS_PROTOCOL))
-      return undefined;
     const chosen = [...new Set([...there, ...others])].slice(0, limits.greetingMarksMax);
     return this.#encode({
       finding: "none",

@@ -10,7 +10,6 @@ import { first, IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import type { Tick, TickMark } from "../../wire/start-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/members/releases.js";
 import type { StartProof } from "../membership/facts/start-proof.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { Peers } from "../rpc/peers.js";
@@ -25,7 +24,6 @@ export interface TicksOptions {
   readonly flush: SharedFlush;
   readonly peers: Peers;
   readonly membership: Membership;
-  readonly releases: Releases;
   readonly proof: StartProof;
   /** The number of the node's current start. */
   readonly boot: number;
@@ -148,7 +146,7 @@ export class Ticks {
   /**
    * Waits until at least half of the live witnesses (the members that keep this node's ticks) have stored a tick that
    * follows all changes so far. They would then recognize any earlier snapshot of this disk (I1151). Returns false
-   * after a timeout. It does not wait if the disk has no room for a tick, nor for members of release 0.4.
+   * after a timeout. It does not wait if the disk has no room for a tick.
    */
   *untilWitnessed(): Task<boolean> {
     const needed = this.#counted + (this.#isDue ? 1 : 0);
@@ -208,11 +206,11 @@ export class Ticks {
    * members, with preference for those that seem alive.
    */
   #witnesses(): string[] {
-    const { environment, membership, releases } = this.#options;
+    const { environment, membership } = this.#options;
     const names = membership.memberTable.members().map(({ name }) => name);
     const at = names.indexOf(environment.self);
     if (at < 0) return [];
-    const others = [...names.slice(at + 1), ...names.slice(0, at)].filter((name) => releases.protocolOf(name) >= 5);
+    const others = [...names.slice(at + 1), ...names.slice(0, at)];
     const live = others.filter((name) => membership.seemsAlive(name));
     return [...new Set([...live, ...others])].slice(0, limits.tickWitnessesMax);
   }

@@ -41,7 +41,7 @@ export class Witness {
   /**
    * Returns the response to a member that has asked whether its data directory is an old copy, or has sent a new tick
    * (the signed counter of its data changes). The response includes the ticks that this node keeps for that member,
-   * which compares them with those on its disk. Members of release 0.4 send no ticks, so they get none.
+   * which compares them with those on its disk.
    */
   said(instance: number, answer: StartAnswer): StartSaid {
     const ticks = this.#options.marks.get(instance);

@@ -12,7 +12,7 @@ export function composeDispatcher(
   served: RequestParts &
     RangeParts &
     AdminParts &
-    Pick<DispatcherOptions, "functions" | "memberCalls" | "shares" | "watches">,
+    Pick<DispatcherOptions, "functions" | "memberCalls" | "shares" | "watches" | "subscriptions">,
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, membership, placements, assignments, fence, buckets, states } = parts;
@@ -42,7 +42,7 @@ export function composeDispatcher(
     rebalancing,
     api,
     antiEntropy: parts.repair.antiEntropy,
-    cuts: parts.backups.cuts,
+    cuts: parts.cuts,
     lateFrames: new LateFrames(parts),
     refusal: () => served.intake.refusal(),
   });

@@ -5,7 +5,7 @@ import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
 import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compose.js";
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
-import { composeBackups, type BackupParts } from "../backups/compose.js";
+import { Cuts } from "../backups/cuts.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { SharedFlush } from "../boot/shared-flush.js";
 import { CopyGate } from "../boot/copy-gate.js";
@@ -17,9 +17,11 @@ import type { Registers } from "../consensus/registers.js";
 import { OwnVotingRights } from "../consensus/voting-rights.js";
 import { EntryCheck } from "../expiry/entry-check.js";
 import { EntryCount } from "../expiry/entry-count.js";
-import { LinkLosses } from "../links/link-losses.js";
+import { FeedLosses } from "../links/feed-losses.js";
 import { LinkFacts } from "../membership/link-facts.js";
 import { Releases } from "../membership/members/releases.js";
+import { Followers } from "../membership/followers.js";
+import { SubscriptionFacts } from "../membership/subscription-facts.js";
 import { FeedNumbers } from "../replica/feed-numbers.js";
 import { Streams } from "../streams/streams.js";
 import { Upkeep } from "../consensus/upkeep.js";
@@ -49,6 +51,7 @@ import { Actors, type BootRecord } from "../replica/actors.js";
 import { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { KeyCount } from "../replica/key-count.js";
 import { OverwrittenValues } from "../replica/overwritten-values.js";
+import { Purges } from "../replica/purges.js";
 import { PartitionStats } from "../replica/partition-stats.js";
 import { KnownBuckets } from "../plans/known-buckets.js";
 import { LateAttempts } from "../writes/late-attempts.js";
@@ -93,12 +96,14 @@ export class NodeParts {
   readonly registers: Registers;
   readonly upkeep: Upkeep;
   readonly streams: Streams;
-  readonly backups: BackupParts;
+  readonly cuts: Cuts;
   readonly buckets: Buckets;
   readonly linkFacts: LinkFacts;
+  readonly subscriptionFacts: SubscriptionFacts;
+  readonly followers: Followers;
   readonly siteNames: SiteNames;
   readonly feedNumbers: FeedNumbers;
-  readonly linkLosses: LinkLosses;
+  readonly feedLosses: FeedLosses;
   readonly pauses: Pauses;
   readonly catchUp: CatchUp;
   readonly attempts: LateAttempts;
@@ -109,6 +114,7 @@ export class NodeParts {
   readonly knownBuckets: KnownBuckets;
   readonly trees: TreeKeeper;
   readonly overwritten: OverwrittenValues;
+  readonly purges: Purges;
   readonly replica: Replica;
   readonly journal: Journal;
   readonly receipts: ReceiptParts;
@@ -214,6 +220,8 @@ export class NodeParts {
     const { buckets, membership } = this;
     const { memberTable } = membership;
     this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
+    this.subscriptionFacts = new SubscriptionFacts(facts, (floor) => membership.stamp(floor));
+    this.followers = new Followers(this.linkFacts, this.subscriptionFacts);
     this.siteNames = new SiteNames(facts, this.linkFacts, membership);
     this.pauses = new Pauses(clock, options.network, () => this.catchUp.beginAfterPause());
     this.catchUp = new CatchUp(clock, facts, membership, this.pauses);
@@ -229,7 +237,6 @@ export class NodeParts {
       clock,
       peers,
       membership,
-      releases: this.releases,
       diskMs: () => storage.delayMs,
     }));
     this.jobs.scope("pings").onStop(() => slowMembers.judge.stop());
@@ -248,13 +255,15 @@ export class NodeParts {
       () => this.releases.sharedExpiryFromMs,
     );
     this.deleted = new DeletedBuckets(this.states, buckets);
-    this.stats = new PartitionStats(primitives, this.deleted.unswept);
+    this.stats = new PartitionStats(primitives, this.deleted.unswept, (bucket) => buckets.keepsLastWrite(bucket));
     this.knownBuckets = new KnownBuckets({ buckets, membership, placements, stats: this.stats });
     this.trees = composeTrees(this.jobs, this);
     const { actors, states, stats, trees, deleted } = this;
     const modeOf = buckets.modeOf.bind(buckets);
+    const purges = new Purges({ environment, storage, states, boot, erase: (each) => this.overwritten.erase(each) });
+    this.purges = purges;
     this.overwritten = new OverwrittenValues(
-      { environment, storage, states, modeOf, placements, deleted },
+      { environment, storage, states, modeOf, placements, deleted, purges },
       this.jobs.scope("overwritten values"),
     );
     this.configuredIndexes = new ConfiguredIndexes(primitives, buckets, this.releases, options.indexesOf);
@@ -272,7 +281,7 @@ export class NodeParts {
       replica: () => this.replica,
     }));
     const entries = (this.entries = order.entries);
-    this.feedNumbers = new FeedNumbers(environment, this.linkFacts, boot);
+    this.feedNumbers = new FeedNumbers(environment, this.followers, states, boot);
     this.replica = new Replica({
       feedNumbers: this.feedNumbers,
       journal,
@@ -287,6 +296,7 @@ export class NodeParts {
       entries,
       trees,
       overwritten: this.overwritten,
+      purges,
       deleted,
       epochs,
       placements,
@@ -306,7 +316,7 @@ export class NodeParts {
         reactions.entriesChanged(this);
       },
     });
-    const { replica, releases } = this;
+    const { replica } = this;
     this.votingRights = new OwnVotingRights({
       environment,
       placements,
@@ -319,7 +329,6 @@ export class NodeParts {
       peers,
       membership,
       memberTable,
-      releases,
       placements,
       buckets,
       replica,
@@ -354,6 +363,7 @@ export class NodeParts {
       memberTable,
       placements,
       buckets: this.buckets,
+      subscriptionFacts: this.subscriptionFacts,
       fence: this.fence,
       promises,
     });
@@ -370,7 +380,6 @@ export class NodeParts {
       flush,
       peers,
       membership,
-      releases,
       boot,
       proof: facts.options.proof,
       earlier: options.ticks,
@@ -400,7 +409,6 @@ export class NodeParts {
     this.copyGate = new CopyGate({
       environment,
       membership,
-      releases,
       boot: this.boot,
       ticks: this.ticks,
       witness: this.witness,
@@ -418,11 +426,12 @@ export class NodeParts {
       epochs,
       journalCopies,
       jobs: this.jobs,
+      purges,
       found: options.hints,
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
     });
     const hints = (this.hints = this.handoff.hints);
-    this.linkLosses = new LinkLosses(environment, storage, this.linkFacts, memberTable);
+    this.feedLosses = new FeedLosses(environment, storage, this.followers, memberTable);
     this.tombstones = composeTombstones({
       onExpired: (id) => this.upkeep.visit(id),
       environment,
@@ -445,19 +454,19 @@ export class NodeParts {
       found: options.notes,
       jobs: this.jobs,
       linkFacts: this.linkFacts,
+      subscriptionFacts: this.subscriptionFacts,
+      feedNumbers: this.feedNumbers,
       overwritten: this.overwritten,
-      releases,
       ticks: this.ticks,
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     const { notes } = this.tombstones;
     ({ reaper: this.reaper, bucketSweeper: this.bucketSweeper, linkHolds: this.linkHolds } = this.tombstones);
     this.registers = composeRegisters(this, this.tombstones.time);
-    this.backups = composeBackups(this);
+    this.cuts = new Cuts(this, this.jobs.scope("backup snapshots"));
     this.streams = this.registers.outboxes = new Streams({
       environment,
       scope: this.jobs.scope("streams"),
-      backupPauses: this.backups.pauses,
       deadlines: this.deadlines,
       peers: this.peers,
       placements,

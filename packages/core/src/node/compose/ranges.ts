@@ -2,7 +2,6 @@
 import { Finds } from "../indexes/finds.js";
 import { Indexes } from "../indexes/indexes.js";
 import { OwnIndexes } from "../indexes/own-indexes.js";
-import { HashLists } from "../lists/by-hash/hash-lists.js";
 import { KeyLister } from "../lists/key-lister.js";
 import { ChosenTombstones } from "../ranges/chosen-tombstones.js";
 import { ExpiredValues } from "../ranges/expired-values.js";
@@ -15,7 +14,6 @@ import type { RequestParts } from "./requests.js";
 export interface RangeParts {
   readonly ranges: Ranges;
   readonly lister: KeyLister;
-  readonly hashLists: HashLists;
   readonly indexes: Indexes;
   readonly finds: Finds;
   readonly rangeService: RangeService;
@@ -56,8 +54,6 @@ export function composeRanges(
       request.leave();
     });
   };
-  const allSpeak = (protocol: number) => (): boolean =>
-    membership.memberTable.members().every(({ name }) => parts.releases.protocolOf(name) >= protocol);
   const reading = {
     environment,
     deadlines,
@@ -75,12 +71,9 @@ export function composeRanges(
     readAlone,
     held: parts.heldPages,
     service,
-    hashLists: new HashLists(parts),
     own,
     configuredIndexes: parts.configuredIndexes,
     indexesOf: parts.configuredIndexes.definitionsOf,
-    mayBindCursors: allSpeak(4),
-    mayNameItems: allSpeak(5),
   };
   const indexes = new Indexes(reading);
   return {
@@ -88,7 +81,6 @@ export function composeRanges(
     indexes,
     finds: new Finds(reading, indexes),
     lister: new KeyLister(reading),
-    hashLists: reading.hashLists,
     rangeService: service,
     ownIndexes: own,
     start: () => parts.jobs.add("deleted keys in the sorted index", tombstones.run()),

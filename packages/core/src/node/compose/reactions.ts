@@ -7,7 +7,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Ticks } from "../boot/ticks.js";
 import type { Registers } from "../consensus/registers.js";
 import type { EntryCount } from "../expiry/entry-count.js";
-import type { LinkLosses } from "../links/link-losses.js";
+import type { FeedLosses } from "../links/feed-losses.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { Streams } from "../streams/streams.js";
 import type { Upkeep } from "../consensus/upkeep.js";
@@ -20,7 +20,7 @@ import type { Membership } from "../membership/membership.js";
 import type { SlowLog } from "../membership/slow-log.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { KnownBuckets } from "../plans/known-buckets.js";
-import type { LinkHolds } from "../tombstones/link-holds.js";
+import type { Followers } from "../membership/followers.js";
 import type { OwnChanges } from "../watch/own-changes.js";
 
 interface Parts {
@@ -40,8 +40,8 @@ interface Parts {
   readonly boot: Boot;
   readonly ticks: Ticks;
   readonly placements: Placements;
-  readonly linkHolds: LinkHolds;
-  readonly linkLosses: LinkLosses;
+  readonly followers: Followers;
+  readonly feedLosses: FeedLosses;
   readonly hints: Hints;
   readonly repair: Repair;
   readonly rebalancing: Rebalancing;
@@ -110,7 +110,7 @@ export function foundDamage(parts: Parts, key: KeyId): void {
  * empty if that was lost too.
  */
 export function lostRecord(parts: Parts, { id }: KeyId): void {
-  if (id.length === 0 || parts.linkHolds.isLinked(id)) parts.linkLosses.found();
+  if (id.length === 0 || parts.followers.isFollowed(parts.buckets.nameOf(id))) parts.feedLosses.found();
 }
 
 /**
@@ -122,7 +122,7 @@ export function foundUnreadable(parts: Parts, partition: number): void {
   parts.journal.loseStates();
   parts.boot.retireActors();
   parts.rebalancing.transfers.resync(partition);
-  parts.linkLosses.found();
+  parts.feedLosses.found();
 }
 
 /**
@@ -136,5 +136,5 @@ export function foundMissingWrites(parts: Parts, witness: string): void {
   log("warn", event, { witness });
   parts.journal.loseStates();
   for (let partition = 0; partition < identity.partitions; partition++) parts.rebalancing.transfers.resync(partition);
-  parts.linkLosses.found();
+  parts.feedLosses.found();
 }

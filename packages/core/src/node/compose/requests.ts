@@ -30,7 +30,7 @@ export interface RequestParts {
 export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> | undefined): RequestParts {
   const { self, settings, primitives, log, faults } = parts.environment;
   const { clock, storage, deadlines, budget, placements, fence } = parts;
-  const { replica, states, stats, hints, overwritten } = parts;
+  const { replica, states, stats, hints, overwritten, purges } = parts;
   const serving = {
     releases: parts.releases,
     journalCopies: parts.receipts.journalCopies,
@@ -47,6 +47,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
     stats,
     hints,
     overwritten,
+    purges,
   };
   const replicaService = new ReplicaService(serving, parts.jobs.scope("conflict lists"));
   const sharedService = new SharedService({ placements, fence, replica, states });
@@ -110,7 +111,6 @@ function coordinatorOf(
     membership,
     placements,
     fence,
-    releases,
     slowMembers,
   };
   const mergedUpdates = new MergedUpdates();
@@ -166,7 +166,16 @@ function coordinatorOf(
     reading,
     writing,
     running,
-    consistent: { settings, clock, primitives, rng, membership, states, registers: parts.registers },
+    consistent: {
+      settings,
+      clock,
+      primitives,
+      rng,
+      membership,
+      states,
+      buckets: parts.buckets,
+      registers: parts.registers,
+    },
     forwarding,
     permitting: forwarding,
     fastPath,

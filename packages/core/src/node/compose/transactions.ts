@@ -17,7 +17,6 @@ export function composeTransactions(parts: NodeParts): Transactions {
     buckets,
     placements,
     epochs,
-    backupPauses: parts.backups.pauses,
   });
   registers.intents = transactions.intents;
   parts.upkeep.onIntent = (id, { content }) => transactions.intents.tidy(id, content);

@@ -5,9 +5,11 @@
 import { limits } from "../../base/limits.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { WatchStats } from "../api/watch.js";
+import { hasRelease06 } from "../membership/facts/release-0.6.js";
 import { KeyReader } from "../watch/key-reader.js";
 import { Moments, type MirrorOptions } from "../watch/mirror.js";
 import { LogMemory } from "../watch/notice-log.js";
+import { PositionTexts } from "../watch/position.js";
 import { SharedReads } from "../watch/shared-reads.js";
 import { Watches, type WatchesOptions } from "../watch/watches.js";
 import type { NodeParts } from "./parts.js";
@@ -15,18 +17,20 @@ import type { RequestParts } from "./requests.js";
 
 export interface WatchParts {
   readonly watches: Watches;
+  readonly keyReader: KeyReader;
   readonly stats: () => WatchStats;
   readonly memoryBytes: () => number;
 }
 
 export function composeWatch(parts: NodeParts, requests: RequestParts): WatchParts {
   const { environment, peers, membership, placements, buckets, states, deleted, registers } = parts;
-  const { changes, catchUp, releases } = parts;
+  const { changes, catchUp } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
   const moments = new Moments();
   const memory = new LogMemory(() => environment.settings.watchMirrorBytes - changes.room.bytes);
   const reading = { environment, peers, membership, placements, buckets, states, deleted, registers, ...requests };
-  const reads = new SharedReads({ environment, moments, stats, reader: new KeyReader(reading) });
+  const keyReader = new KeyReader(reading);
+  const reads = new SharedReads({ environment, moments, stats, reader: keyReader });
   const self = { name: environment.self, instance: environment.identity.instance };
   const ask: MirrorOptions["ask"] = (member, question, done) => {
     if (member !== environment.self)
@@ -55,16 +59,18 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     memory,
     reads,
     stats,
-    releases,
     ask,
     tell,
     copiesOf,
     isStray,
+    texts: new PositionTexts(environment),
+    hasRelease06: () => hasRelease06(parts.facts.gossip, membership.memberTable.members()),
     boot: changes.boot,
     refusal: () => requests.intake.refusal(),
   });
   return {
     watches,
+    keyReader,
     memoryBytes: () => memory.bytes + changes.memory.bytes + changes.room.bytes + reads.memoryBytes,
     stats: () => ({ ...stats, watchers: watches.waiting, bufferBytes: memory.bytes + changes.memory.bytes }),
   };

@@ -13,7 +13,7 @@ import type { VotingRights } from "./api.js";
 export interface KnownProposersOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "seemsAlive">;
-  readonly slowMembers: Pick<SlowMembers, "isSlow" | "isSilent">;
+  readonly slowMembers: Pick<SlowMembers, "isJudgedSlow" | "isSilent">;
   readonly placements: Pick<Placements, "of">;
   readonly votingRights: VotingRights;
 }
@@ -98,7 +98,7 @@ export class KnownProposers {
    * with the first operation on that partition.
    */
   isFit(partition: number, name: string, passed: readonly string[]): boolean {
-    return this.#isAble(partition, name, passed) && !this.#options.slowMembers.isSlow(name);
+    return this.#isAble(partition, name, passed) && !this.#options.slowMembers.isJudgedSlow(name);
   }
 
   #isAble(partition: number, name: string, passed: readonly string[]): boolean {

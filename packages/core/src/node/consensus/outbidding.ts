@@ -16,6 +16,7 @@ import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Fence } from "../membership/placement/fence.js";
 import type { MemberTable } from "../membership/members/member-table.js";
 import type { Placements } from "../membership/placement/placements.js";
+import type { SubscriptionFacts } from "../membership/subscription-facts.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Promises } from "./promises.js";
 
@@ -36,6 +37,7 @@ export interface OutbiddingOptions {
   readonly memberTable: Pick<MemberTable, "instanceOf" | "nameOf" | "isCounted">;
   readonly placements: Pick<Placements, "of" | "isEmptied">;
   readonly buckets: Pick<Buckets, "hasConsistent">;
+  readonly subscriptionFacts: Pick<SubscriptionFacts, "isEmpty" | "reportLostMajority">;
   readonly fence: Fence;
   readonly promises: Promises;
 }
@@ -64,13 +66,13 @@ export class Outbidding {
    * one. `others` are the other owners, from which this node copies the data that it has lost.
    */
   run(partition: number, others: readonly string[], done: (result: Outbidden) => void): void {
-    const { environment, placements, buckets } = this.#options;
+    const { environment, placements, buckets, subscriptionFacts } = this.#options;
     const { epoch } = placements.of(partition);
     const owners = [...others, environment.self];
     this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest, emptied) => {
       if (highest === undefined || highest.epoch > epoch) return done("failed");
       const result = compareTerms(highest, NO_BALLOT) === 0 ? "needless" : "outbid";
-      if (result === "needless" && !buckets.hasConsistent) return done(result);
+      if (result === "needless" && !buckets.hasConsistent && subscriptionFacts.isEmpty) return done(result);
       // Choose the number (`round`) of the term that all owners are to promise. It should exceed all earlier terms, but
       // if most owners have lost their disks, none may remember the last one. So it is also derived from the clock.
       // Keys' versions, which locks use as fencing tokens, contain the term, and so keep increasing.
@@ -93,7 +95,9 @@ export class Outbidding {
     const { environment, memberTable, placements, buckets } = this.#options;
     const owners = placements.of(partition).named.reads;
     const lost = lostMajority(owners, (name) => emptied.includes(name) || !memberTable.isCounted(name));
-    if (!buckets.hasConsistent || lost?.includes(environment.self) !== true) return;
+    if (lost?.includes(environment.self) !== true) return;
+    this.#options.subscriptionFacts.reportLostMajority();
+    if (!buckets.hasConsistent) return;
     const event = "most replicas of a partition have lost their data; its consistent keys may lack acknowledged writes";
     environment.faults.report("majority-lost", event, { partition, owners: lost });
   }

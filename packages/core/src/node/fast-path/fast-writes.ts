@@ -124,8 +124,7 @@ export class FastWrites {
    */
   #mayBeDone(key: KeyId, name: OperationTag | undefined): boolean {
     if (name === undefined) return false;
-    const isInState = this.#held.names(name.id) || (name.alias !== undefined && this.#held.names(name.alias.id));
-    return isInState || this.#options.dotSearch.mayHave(key, name);
+    return this.#held.names(name.id) || this.#options.dotSearch.mayHave(key, name);
   }
 
   /**

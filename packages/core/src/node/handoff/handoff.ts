@@ -6,6 +6,7 @@
  * A hint is removed only when an owner has confirmed that the state is on its disk (I34). This node's copy of the state
  * remains: rebalancing/sweeper.ts decides when a fallback may delete it.
  */
+import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -22,6 +23,7 @@ import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Budget } from "../rpc/budget.js";
 import { spend } from "../rpc/waits.js";
+import type { Purges } from "../replica/purges.js";
 import { handOver, type HandedOver, type HandOverParts } from "./hand-over.js";
 import type { Hints } from "./hints.js";
 import type { OutageLog } from "./outage-log.js";
@@ -41,6 +43,7 @@ export interface HandoffOptions extends HandOverParts {
   readonly budget: Budget;
   readonly hints: Hints;
   readonly outages: OutageLog;
+  readonly purges: Pick<Purges, "stampOf">;
   /** The scope in which the tasks that deliver hints run, and with which they are cancelled. */
   readonly scope: Scope;
   /** Called when a hint for this record has been delivered, so that the record may no longer be needed on this node. */
@@ -251,10 +254,11 @@ export class Handoff {
   /**
    * Whether the hint has waited so long (`hintRedirectAfterMs`) for the member that it is meant for that its state may
    * go to any owner of the key instead. This is also true for a hint from the future: it was stored while the clock was
-   * wrong, so its age is unknown.
+   * wrong, so its age is unknown. And it is true if the key was purged since, so that this node can drop its copy.
    */
-  #isOld({ sinceMs }: QueuedHint): boolean {
+  #isOld({ id, sinceMs }: QueuedHint): boolean {
     const { clock, settings } = this.#options.environment;
+    if (sinceMs < stampMs(this.#options.purges.stampOf(id))) return true;
     const ageMs = clock.wallMs() - sinceMs;
     return ageMs > settings.hintRedirectAfterMs || ageMs < -limits.clockSkewMaxMs;
   }

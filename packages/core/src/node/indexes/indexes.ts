@@ -47,8 +47,6 @@ export interface IndexesParts
   extends Omit<CoverParts, "membership">, Omit<PageIntakeParts, "membership">, Omit<WalkParts, "membership"> {
   readonly membership: CoverParts["membership"] & WalkParts["membership"];
   readonly indexesOf: IndexesOf;
-  /** Whether every member understands the message `items`, which reads several items in one batch. */
-  readonly mayNameItems: () => boolean;
 }
 
 interface Candidate {
@@ -214,8 +212,7 @@ export class Indexes implements IndexReads {
    * `source` that reads the next several items in a batch, with one message to each member, rather than one by one.
    */
   #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
-    const { placements, mayNameItems } = this.parts;
-    if (!mayNameItems()) return source;
+    const { placements } = this.parts;
     const isNamedByQuorum = ({ id, position }: Candidate): boolean => {
       const needed = read.neededOf(placements.of(placements.keyOf(id).partition));
       return needed.ok && namersOf(answers, position).length >= needed.value;

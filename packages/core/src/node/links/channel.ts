@@ -8,13 +8,17 @@ import { waitFor, type Task } from "../../base/task.js";
 import { Allowance } from "../../links/allowance.js";
 import { FrameJoiner, framesOf } from "../../links/frames.js";
 import { linkLimits } from "../../links/limits.js";
-import { LINK_REVISION, type LinkMessage } from "../../links/messages.js";
+import { isTooOld, type LinkMessage } from "../../links/messages.js";
 import type { Halt } from "../../links/pairing.js";
 import type { Room } from "../../links/room.js";
 import type { LinkListener, LinkSocket } from "../../ports/link-transport.js";
+import { tooOld } from "../../wire/protocol.js";
 import type { Environment } from "../environment.js";
 
 export const FLOOD: Halt = { state: "blocked", reason: "a site calls or sends far more often than a link needs" };
+
+/** Both sites show the reason of a halt, so it names neither as "this" or "the other" site. */
+const TOO_OLD: Halt = { state: "blocked", reason: tooOld("site", "one site of the link") };
 
 const EVICTED: Halt = { state: "offline", reason: "a batch was slow, and faster links needed its memory" };
 
@@ -34,18 +38,6 @@ export class Channel implements LinkListener {
   heardAtMs: number;
   /** When data other than a heartbeat last arrived. */
   movedAtMs: number;
-  /**
-   * Whether the other site's greeting has shown that it has the current revision of the link protocol. Only then can
-   * large states be sent in pieces, and cursors with their `spans` (later ranges of a change feed that are already
-   * replicated).
-   */
-  isCurrent = false;
-  /**
-   * Release 0.3 cannot receive a state in pieces, so a large state goes to such a site in one message. This is the size
-   * of that state while it is being sent, and otherwise 0. Nothing reports its progress, and other messages queue
-   * behind it. So the connection's timeouts are extended by the time that its transfer may take.
-   */
-  unseenBytes = 0;
   /**
    * For each batch of keys on this connection that is waiting for its part of the memory that all links share: the time
    * at which it began to wait.
@@ -82,14 +74,7 @@ export class Channel implements LinkListener {
   send(message: LinkMessage, frameBytes?: number): void {
     if (!this.#isOpen) return;
     this.#sentAtMs = this.environment.clock.monotonicMs();
-    for (const frame of framesOf(this.environment.primitives.text, this.#fitted(message), frameBytes))
-      this.#socket.send(frame);
-  }
-
-  #fitted(message: LinkMessage): LinkMessage {
-    if (message.kind === "hello") return { ...message, revision: LINK_REVISION };
-    if (this.isCurrent || !("cursors" in message)) return message;
-    return { ...message, cursors: message.cursors.map((cursor) => ({ ...cursor, spans: undefined })) };
+    for (const frame of framesOf(this.environment.primitives.text, message, frameBytes)) this.#socket.send(frame);
   }
 
   /**
@@ -124,7 +109,7 @@ export class Channel implements LinkListener {
       let message = this.#joiner.take(frame, linkLimits.messageBytesMax + this.grantedBytes);
       if (frame.length > 0 && message?.kind !== "checkpoint" && message?.kind !== "saved")
         this.movedAtMs = this.heardAtMs;
-      if (message?.kind === "hello") this.isCurrent = (message.revision ?? 1) >= LINK_REVISION;
+      if (message?.kind === "hello" && isTooOld(message)) return this.halt(TOO_OLD);
       if (message?.kind === "piece") message = this.#takePiece(message);
       if (message?.kind === "halt") this.#end({ state: message.state, reason: message.reason });
       else if (message?.kind === "checkpoint" && !this.#checkpoints.take(this.heardAtMs)) this.halt(FLOOD);
@@ -195,7 +180,7 @@ export class Channel implements LinkListener {
     const { batchMs, slowestBytesPerMs } = linkLimits;
     const endMs = clock.monotonicMs() + 10 * batchMs + bytes / slowestBytesPerMs;
     const look = (): void => {
-      const nowMs = clock.monotonicMs() - this.unseenBytes / slowestBytesPerMs;
+      const nowMs = clock.monotonicMs();
       if (nowMs >= Math.min(endMs, this.movedAtMs + batchMs))
         return this.halt({ state: "offline", reason: `${what} took too long` });
       cancel = this.scope.after(batchMs, look);

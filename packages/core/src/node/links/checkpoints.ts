@@ -9,7 +9,8 @@ import type { LinkMessage } from "../../links/messages.js";
 import { siteText } from "../../links/pairing.js";
 import type { Environment } from "../environment.js";
 import { unexpected } from "./channel.js";
-import { clockHalt, wallOf, type Agreement } from "./handshake.js";
+import { clockHalt, type Agreement } from "./handshake.js";
+import { wallOf } from "./reports.js";
 import type { SavedPosition, SavedPositions } from "./saved-positions.js";
 import type { SiteFeeds } from "./site-feeds.js";
 

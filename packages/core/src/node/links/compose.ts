@@ -9,6 +9,7 @@ import { Links, type LinksOptions } from "./links.js";
 import { Majorities } from "./majorities.js";
 import { MemberCalls, type MemberCallsOptions } from "./member-calls.js";
 import { Numbering, type NumberingOptions } from "./numbering.js";
+import { OwnFeed, type OwnFeedOptions } from "./own-feed.js";
 import { LinkReports, type ReportsOptions } from "./reports.js";
 import { SavedPositions } from "./saved-positions.js";
 import { UnsentKeys } from "./unsent.js";
@@ -18,10 +19,11 @@ interface Parts
   extends
     Omit<NumberingOptions, "tags">,
     ReportsOptions,
-    Pick<FeedServiceOptions, "order" | "feedNumbers" | "linkHolds" | "boot">,
+    Pick<OwnFeedOptions, "order">,
+    Pick<FeedServiceOptions, "feedNumbers" | "linkHolds" | "boot">,
     Pick<CopyServiceOptions, "placements" | "fence" | "states">,
     Pick<MemberCallsOptions, "peers">,
-    Pick<LinksOptions, "jobs" | "epochs" | "siteNames" | "linkLosses"> {
+    Pick<LinksOptions, "jobs" | "epochs" | "siteNames" | "feedLosses" | "linkFacts"> {
   readonly storage: NumberingOptions["storage"] & MemberCallsOptions["storage"];
 }
 
@@ -32,6 +34,10 @@ interface OfNode
 
 export interface LinkingParts extends Pick<LinksOptions, "memberCalls" | "linked" | "reports" | "positions"> {
   readonly links: Links;
+  readonly ownFeed: OwnFeed;
+  readonly majorities: Majorities;
+  /** Whether this member has caught up with the others, and its start is on its disk. */
+  readonly canServe: () => boolean;
   readonly memoryBytes: () => number;
   readonly start: () => void;
   /**
@@ -42,7 +48,7 @@ export interface LinkingParts extends Pick<LinksOptions, "memberCalls" | "linked
 }
 
 export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): LinkingParts {
-  const { environment, jobs, linkLosses } = parts;
+  const { environment, jobs, feedLosses } = parts;
   const scope = jobs.scope("links");
   const feedScope = jobs.scope("feeds for links");
   let hasStarted = false;
@@ -52,7 +58,8 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const shared = { ...parts, ...ofNode, linked, arrivalRules };
   const numbering = new Numbering(shared);
   const reports = new LinkReports(shared);
-  const feedService = new FeedService({ ...shared, scope: feedScope, numbering, reports });
+  const ownFeed = new OwnFeed({ ...shared, numbering });
+  const feedService = new FeedService({ ...shared, scope: feedScope, ownFeed, reports });
   const memberCalls = new MemberCalls({
     ...shared,
     scope: feedScope,
@@ -77,6 +84,9 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   });
   return {
     links,
+    ownFeed,
+    majorities,
+    canServe,
     memberCalls,
     linked,
     reports,
@@ -85,10 +95,10 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
     start: () => {
       hasStarted = true;
       links.start();
-      jobs.add("losses for links", linkLosses.run(canServe));
+      jobs.add("losses for links", feedLosses.run(canServe));
       jobs.add("numbering for links", numbering.run());
       jobs.add("feeds for links", feedService.load());
-      jobs.add("unsent keys of links", new UnsentKeys({ ...shared, feedService, positions, reports }).run(canServe));
+      jobs.add("unsent keys of links", new UnsentKeys({ ...shared, ownFeed, positions, reports }).run(canServe));
     },
     disconnect: () => scope.stop(),
   };

@@ -1,11 +1,11 @@
-/** Reads and stores this member's copies of keys on behalf of a link, one batch at a time. */
+/** Reads and stores this member's copies of keys on behalf of a link or a subscription, one batch at a time. */
 import { all, wait, type Task } from "../../base/task.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { ArrivalRules } from "../../links/arrival.js";
 import { isReadOnlyCaller } from "../../links/link.js";
 import { isHiddenBy, replacingReaped } from "../../links/reaped-elsewhere.js";
 import type { Storage, StorageError } from "../../ports/storage.js";
-import type { AskCopies, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
+import type { AskCopies, OfLink, ShownCopy, StoreCopies } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Fence } from "../membership/placement/fence.js";
@@ -26,6 +26,8 @@ export interface CopyServiceOptions {
   readonly linked: LinkedBuckets;
 }
 
+/** A subscription only stores states that it has read in this cluster, so the members need not agree on any terms. */
+export const FOR_SUBSCRIPTION: OfLink = { link: "", shape: 0n };
 export const NO_STATE = new Uint8Array();
 const MOVED = "disagrees about the key's replicas";
 const UNREAPED = "has not yet garbage-collected an earlier delete of the key";
@@ -46,7 +48,7 @@ export class CopyService {
 
   *show(ask: AskCopies): Task<Message> {
     const { storage, replica, linked } = this.options;
-    if (linked.agreedOn(ask) === undefined) return NOT_AGREED;
+    if (ask.link !== FOR_SUBSCRIPTION.link && linked.agreedOn(ask) === undefined) return NOT_AGREED;
     const { rollbacks } = replica.writer;
     const room = { bytes: ask.bytesMax };
     const reads = ask.keys.map((asked) => this.#read(asked, room));
@@ -62,8 +64,8 @@ export class CopyService {
 
   *store(ask: StoreCopies, from: string): Task<Message> {
     const link = this.options.linked.agreedOn(ask);
-    if (link === undefined) return NOT_AGREED;
-    const merges = ask.states.map((sent) => this.#merge(sent, from, isReadOnlyCaller(link)));
+    if (ask.link !== FOR_SUBSCRIPTION.link && link === undefined) return NOT_AGREED;
+    const merges = ask.states.map((sent) => this.#merge(sent, from, link !== undefined && isReadOnlyCaller(link)));
     return { kind: "link-stored", problems: yield* all(merges) };
   }
 

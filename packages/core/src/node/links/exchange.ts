@@ -156,7 +156,7 @@ export class Exchange {
     const shown = held.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, linkLimits.failedKeysShown);
     const { channel } = this.agreement;
     const names = shown.map(({ name }) => name).join();
-    if (names === this.#toldHeld || !channel.isCurrent) return;
+    if (names === this.#toldHeld) return;
     this.#toldHeld = names;
     channel.send({ kind: "held", keys: shown.map(({ id, bytes }) => ({ id, bytes, digest: 0n })) });
   }

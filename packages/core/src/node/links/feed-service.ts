@@ -4,27 +4,22 @@
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
-import { countedAs, idPrefixOf } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { first, IDLE, sleep, wait, waitFor, type Task } from "../../base/task.js";
+import { sleep, wait, type Task } from "../../base/task.js";
 import { afterShowing, hasShown, readHistory, writeHistory, type FeedHistory } from "../../links/feed-history.js";
-import { bootOf, type FeedEntry, type FeedNumber } from "../../links/feed.js";
+import { bootOf } from "../../links/feed.js";
 import { isBehind } from "../../links/release.js";
-import { feedIn, feedSpan } from "../../ordering/feed-entries.js";
 import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import type { AskFeed, FeedPage, FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets/buckets.js";
 import type { SiteNames } from "../membership/site-names.js";
-import type { OwnOrder } from "../order/own-order.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
-import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
-import type { Numbering } from "./numbering.js";
+import type { OwnFeed } from "./own-feed.js";
 import type { LinkReports } from "./reports.js";
 
 export interface FeedServiceOptions {
@@ -32,11 +27,8 @@ export interface FeedServiceOptions {
   readonly scope: Scope;
   readonly storage: Storage;
   readonly replica: Replica;
-  readonly order: OwnOrder;
-  readonly stats: PartitionStats;
-  readonly buckets: Buckets;
   readonly feedNumbers: FeedNumbers;
-  readonly numbering: Numbering;
+  readonly ownFeed: OwnFeed;
   readonly linked: LinkedBuckets;
   readonly linkHolds: LinkHolds;
   readonly reports: Pick<LinkReports, "syncedAtMs">;
@@ -58,8 +50,6 @@ const HISTORY = "feed-history";
  */
 export const FORGET_FEED_HISTORY: MetaWrite = { name: HISTORY, value: Uint8Array.of(0) };
 
-/** How long a request for a change feed that has nothing new waits for a change. */
-export const FEED_WAIT_MS = 1_000;
 /**
  * After the first change, a request waits this long for further changes, so that a busy feed is not read one write at a
  * time.
@@ -102,7 +92,7 @@ export class FeedService {
   }
 
   *#serve(ask: AskFeed): Task<Message> {
-    const { environment, linked, linkHolds, boot, feedNumbers, reports, siteNames } = this.#options;
+    const { environment, linked, linkHolds, boot, feedNumbers, ownFeed, reports, siteNames } = this.#options;
     const { clock } = environment;
     const link = linked.agreedOn(ask);
     const history = this.#history;
@@ -124,23 +114,9 @@ export class FeedService {
     const { end } = feedNumbers;
     const said = yield* this.#read(ask, askedMs);
     if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;
-    if (feedNumbers.end === end) yield* first(sleep(clock, FEED_WAIT_MS, IDLE), this.#changeOf(ask));
+    if (feedNumbers.end === end) yield* ownFeed.awaitChange(saved.map(({ bucket }) => bucket));
     yield* sleep(clock, GATHER_MS, "further changes");
     return yield* this.#read(ask, askedMs);
-  }
-
-  #changeOf({ feeds }: AskFeed): Task {
-    const { listeners } = this.#options.feedNumbers;
-    return waitFor(undefined, (done) => {
-      const end = (): void => void listeners.delete(hear);
-      const hear = (bucket: string): void => {
-        if (!feeds.some(({ saved }) => saved.bucket === bucket)) return;
-        end();
-        done();
-      };
-      listeners.add(hear);
-      return end;
-    });
   }
 
   *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
@@ -152,7 +128,7 @@ export class FeedService {
     for (const { saved, after } of feeds) {
       // The request limits the number of feed entries for all its buckets together. Each bucket but the last may use
       // only half of what is left of that limit, so that a busy bucket cannot starve the buckets after it.
-      const page = yield* this.page(
+      const page = yield* this.#options.ownFeed.page(
         saved.bucket,
         after,
         Math.max(1, left >> (pages.length + 1 < feeds.length ? 1 : 0)),
@@ -174,33 +150,6 @@ export class FeedService {
     return said;
   }
 
-  /**
-   * Reads up to `limit` entries of a bucket's change feed after the number `after`. A key that changes during the read
-   * moves beyond the range being read, so such changes are collected and appended. Returns undefined while the sorted
-   * index is being built.
-   */
-  *page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
-    const { environment, order, stats, buckets, feedNumbers, numbering } = this.#options;
-    const kind = buckets.kindOf(bucket);
-    const isNumbered = numbering.isDone(bucket);
-    const span = feedSpan(idPrefixOf(environment.primitives, bucket, "", kind), after, feedNumbers.end);
-    const meanwhile: FeedEntry[] = [];
-    const hear = (changed: string, entry: FeedEntry): void => {
-      if (changed === bucket && meanwhile.length < limit && !buckets.isStray(entry.id))
-        meanwhile.push({ ...entry, id: entry.id.slice() });
-    };
-    feedNumbers.listeners.add(hear);
-    try {
-      const found = yield* wait<readonly Uint8Array[] | undefined>((done) => order.read(order.base, span, limit, done));
-      const entries = found && [...found.map(feedIn), ...meanwhile].slice(0, limit);
-      const hasMore = entries?.length === limit || !isNumbered;
-      const keys = hasMore ? stats.liveByBucket(() => true).get(countedAs(bucket, kind)) : 0;
-      return entries && { entries, hasMore, keys: Math.max(0, keys ?? 0) };
-    } finally {
-      feedNumbers.listeners.delete(hear);
-    }
-  }
-
   #keep(history: FeedHistory, done: (error: unknown) => void): void {
     const { environment, storage } = this.#options;
     const writer = new Writer(environment.primitives.text);
@@ -219,6 +168,6 @@ export class FeedService {
 export const DISK_FULL = refusal("can't write to its disk");
 
 /** Creates a failure response. The requester puts this member's name before `why`, as in "n2 is starting". */
-function refusal(why: string): Message {
+export function refusal(why: string): Message {
   return { kind: "failed", failure: fail("overloaded", why).failure };
 }

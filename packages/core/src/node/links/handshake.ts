@@ -4,13 +4,23 @@
  */
 import { durationText } from "../../base/duration-text.js";
 import { ok, type Outcome } from "../../base/failure.js";
+import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { waitFor, type Task } from "../../base/task.js";
 import type { Cursor } from "../../links/feed.js";
-import { isCalling, linkBucketsProblem, linkNameProblem, type Pairing, type SiteLink } from "../../links/link.js";
-import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, narrowingOf } from "../../links/narrowing.js";
 import {
+  FIRST_MERGE,
+  isCalling,
+  linkBucketsProblem,
+  linkNameProblem,
+  type Pairing,
+  type SiteLink,
+} from "../../links/link.js";
+import { coverageText, isSameNarrowing, linkPrefixProblem, narrowingOf } from "../../links/narrowing.js";
+import {
+  isOtherCaller,
   isTokenTaken,
+  OTHER_COPY,
   pair,
   pairingText,
   sideOf,
@@ -26,8 +36,9 @@ import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import { invalid, type Channel } from "./channel.js";
-import type { LinkLosses } from "./link-losses.js";
+import type { FeedLosses } from "./feed-losses.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
+import { wallOf, type LinkReports } from "./reports.js";
 import type { SavedPositions } from "./saved-positions.js";
 import { parseSettings } from "./shared-settings.js";
 
@@ -35,8 +46,9 @@ export interface HandshakeOptions {
   readonly environment: Environment;
   readonly linkFacts: LinkFacts;
   readonly linked: LinkedBuckets;
-  readonly linkLosses: LinkLosses;
+  readonly feedLosses: FeedLosses;
   readonly positions: SavedPositions;
+  readonly reports: LinkReports;
   /** Runs the administrative change `make`, and reports success only when a majority of the members have stored it. */
   readonly onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>) => void;
   /** Gives the link's buckets the settings of the inviting site. */
@@ -63,11 +75,6 @@ export interface Agreement {
  */
 export const CHANGED: Halt = { state: "offline", reason: "the link or its buckets were changed" };
 
-const TOO_EARLY: Halt = {
-  state: "blocked",
-  reason: "a link with a prefix, or a read-only one, needs release 0.4 or later at both sites",
-};
-
 export const INVALID_GREETING = invalid("a greeting that no site can give");
 
 export class Handshake {
@@ -87,7 +94,7 @@ export class Handshake {
     readonly channel: Channel,
     public link: SiteLink,
   ) {
-    this.resyncs = options.linkLosses.resyncsOf(link);
+    this.resyncs = options.feedLosses.resyncsOf(link);
   }
 
   /**
@@ -101,7 +108,6 @@ export class Handshake {
     const calls = isCalling(this.link);
     if (calls) this.#greet();
     const { greeting: other, wallMs: otherMs } = yield* channel.next("hello");
-    if (isNarrow(this.link.terms) && !other.knowsNarrowing) yield* this.#refuseEarlier(other);
     if (!calls && other.side.link === "") return yield* this.#answerProbe(other);
     const pairing = yield* this.#judge(other, otherMs);
     if (calls) {
@@ -138,20 +144,9 @@ export class Handshake {
       resyncs: this.resyncs,
       keepDeletesMs: terms.keepDeletesMs,
       ...narrowingOf(terms),
-      knowsNarrowing: true,
       buckets: terms.buckets.map((name) => ({ name, settings: linked.settingsOf(name) })),
     };
     this.channel.send({ kind: "hello", greeting, wallMs: wallOf(environment.clock) });
-  }
-
-  /**
-   * Refuses a site of release 0.3, if this link is limited to a key prefix or is read-only: that release understands
-   * neither. Even a probe, by which a site asks what its token is for before it adds the link, is refused. So that site
-   * does not store the link (I1075).
-   */
-  *#refuseEarlier({ side }: Greeting): Task {
-    this.isGreeted = side.link !== "";
-    yield* this.channel.quit(TOO_EARLY);
   }
 
   /**
@@ -160,6 +155,7 @@ export class Handshake {
    */
   *#answerProbe(probe: Greeting): Task<never> {
     if (isTokenTaken(this.link, probe)) yield* this.channel.quit(TOKEN_TAKEN);
+    if (this.#displaces(probe)) yield* this.channel.quit(OTHER_COPY);
     this.#greet();
     return yield* waitFor<never>("the end of the other site's probe", () => {});
   }
@@ -175,8 +171,28 @@ export class Handshake {
     this.isGreeted = true;
     const pairing = pair(this.link, clusterIdText(identity.clusterId), other);
     if ("state" in pairing) return yield* channel.quit(pairing);
+    if (this.#displaces(other, otherMs)) yield* channel.quit(OTHER_COPY);
     const halt = this.#bucketsHalt(other) ?? clockHalt(clock, otherMs);
     return halt === undefined ? pairing : yield* channel.quit(halt);
+  }
+
+  /**
+   * Whether the caller would take the link from a cluster that is still in use. It is then probably a staging copy of
+   * that cluster, whose writes and deletes must not reach this site (I1755).
+   *
+   * A refused caller keeps calling, and would get the link as soon as the paired cluster restarts. So it also stays
+   * refused if the paired cluster has been in contact since the merge was ordered. The two times come from different
+   * clocks, so their ages are compared. `otherMs` is the caller's time, which a probe does not have.
+   */
+  #displaces({ side }: Greeting, otherMs?: number): boolean {
+    const { reports, environment } = this.options;
+    const { link } = this;
+    if (!isOtherCaller(link, side)) return false;
+    if (reports.connected(link).length > 0) return true;
+    if (otherMs === undefined || side.mergeAt <= FIRST_MERGE) return false;
+    const nowMs = environment.clock.wallMs();
+    const orderAgeMs = Math.min(otherMs - stampMs(side.mergeAt as Stamp), nowMs - stampMs(link.terms.mergeAt as Stamp));
+    return nowMs - reports.lastContactAtMs(link) < orderAgeMs;
   }
 
   #bucketsHalt(greeting: Greeting): Halt | undefined {
@@ -251,10 +267,6 @@ export function isValidGreeting({ side, name, resyncs, buckets, prefix }: Greeti
     buckets.every((bucket, at) => bucket.name > (buckets[at - 1]?.name ?? "")) &&
     buckets.every(({ settings }) => parseSettings(settings) !== undefined)
   );
-}
-
-export function wallOf(clock: Clock): number {
-  return Math.max(0, Math.floor(clock.wallMs()));
 }
 
 /**

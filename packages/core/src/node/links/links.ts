@@ -4,6 +4,7 @@
  * so no election is needed.
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
+import { advice } from "../../base/advice.js";
 import { ok } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Cancel, type Task } from "../../base/task.js";
@@ -22,7 +23,6 @@ import type { Jobs } from "../jobs.js";
 import { Channel, FLOOD } from "./channel.js";
 import { Exchange, type ExchangeOptions, type Unsent } from "./exchange.js";
 import { CHANGED, Handshake, INVALID_GREETING, isValidGreeting, type HandshakeOptions } from "./handshake.js";
-import type { LinkReports } from "./reports.js";
 
 export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
   readonly jobs: Jobs;
@@ -31,7 +31,6 @@ export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
    * connections to other sites.
    */
   readonly scope: Scope;
-  readonly reports: LinkReports;
   /** False while this member is starting, or may have missed facts. */
   readonly canServe: () => boolean;
 }
@@ -273,7 +272,7 @@ export class Links implements LinkApi {
   #tend(link: SiteLink, { handshake, exchange, settings }: Connection): void {
     const isSame =
       handshake.link.terms === link.terms &&
-      handshake.resyncs === this.#options.linkLosses.resyncsOf(link) &&
+      handshake.resyncs === this.#options.feedLosses.resyncsOf(link) &&
       (settings === undefined || settings === this.#settingsOf(link)) &&
       (exchange === undefined || this.#options.linked.agreedOn(exchange.agreement.of) !== undefined);
     exchange?.shareAmong(this.#running.size);
@@ -332,7 +331,7 @@ export class Links implements LinkApi {
     const token = this.tokenOf(link);
     const addresses = link.terms.to.split(",");
     const to = addresses[running.address % addresses.length] as string;
-    if (token === undefined) this.#ended(running, link, NO_TOKEN);
+    if (token === undefined) this.#ended(running, link, noToken(link));
     else {
       const target = { to, token, ca: link.ca || undefined, insecure: link.terms.insecure };
       this.#connect(link, (listener) => dialer(target, listener));
@@ -425,10 +424,11 @@ const CATCHING_UP: Halt = {
   state: "offline",
   reason: "the member that was called is starting, or catching up with its cluster; a later call may succeed",
 };
-const NO_TOKEN: Halt = {
-  state: "blocked",
-  reason: "this site can't read the link's token, as after a restore; repeat `kvorum link add`",
-};
+
+function noToken({ terms }: SiteLink): Halt {
+  const remedy = `${advice.restoredSite(terms.name)} repeat \`kvorum link add\``;
+  return { state: "blocked", reason: `this site can't read the link's token, as after a restore. ${remedy}` };
+}
 
 function jobOf({ terms }: SiteLink): string {
   return `link ${terms.name}`;

@@ -1,11 +1,12 @@
 /**
  * Reads and writes a link's batches on a majority of each key's owners, so that this whole site acts like a single
- * replica towards the other site (I646).
+ * replica towards the other site (I646). A subscription reads its changes in the same way.
  */
 import type { KeyId } from "../../base/key-id.js";
-import { waitFor, type Task } from "../../base/task.js";
+import { run, waitFor, type Task } from "../../base/task.js";
 import type { Offered } from "../../links/messages.js";
 import { majority, readMajority } from "../../quorum/needed.js";
+import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Placement } from "../../ring/placement.js";
 import type { OfLink, ShownCopy } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
@@ -22,6 +23,7 @@ export interface MajoritiesOptions {
   readonly placements: Placements;
   readonly buckets: Buckets;
   readonly states: States;
+  readonly epochs: InFlightEpochs;
   readonly memberCalls: MemberCalls;
 }
 
@@ -125,9 +127,31 @@ export class Majorities {
 
   /**
    * Reads each key from a majority of its owners, and merges their copies. Expired versions and tombstones are
-   * included.
+   * included. With `mustLast`, a result is first stored on a majority, unless it is there already.
+   *
+   * The read counts as in flight, which delays reaping. Otherwise it could get an old copy from one owner, then find the
+   * key absent at the others because they have just reaped its tombstone, and return the deleted value.
    */
-  *read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number): Task<KeyRead[]> {
+  *read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number, mustLast: boolean): Task<KeyRead[]> {
+    const { epochs } = this.options;
+    const epoch = epochs.enter();
+    try {
+      const reads = yield* this.#read(of, keys, bytesMax);
+      if (!mustLast) return reads;
+      // The writes continue even if the reader is stopped, so they need their own registration as in flight.
+      const storing = epochs.enter();
+      return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
+        run(this.#settle(of, keys, reads), (settled) => {
+          epochs.leave(storing);
+          done(settled);
+        });
+      });
+    } finally {
+      epochs.leave(epoch);
+    }
+  }
+
+  *#read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number): Task<KeyRead[]> {
     const { self } = this.options.environment;
     const sourceOf = ({ item: { named } }: Poll<KeyToRead, ShownCopy>): string | undefined =>
       (named.find(({ member }) => member === self) ?? named[0])?.member;
@@ -146,11 +170,11 @@ export class Majorities {
   }
 
   /**
-   * Before states are sent over a read-only link, stores each of them on a majority of its owners here, unless it is
-   * there already. Otherwise this site could send a version that only one owner has, and then lose that owner. The
-   * other site never sends anything back over a read-only link, so the two sites would differ permanently (I1076).
+   * Stores each state that was read on a majority of its owners, unless it is there already. Otherwise this site could
+   * pass on a version that only one owner has, and then lose that owner. Neither a subscription's worker nor the other
+   * site of a read-only link sends anything back, so they would differ from this site permanently (I1076).
    */
-  *settle(of: OfLink, keys: readonly KeyToRead[], reads: readonly KeyRead[]): Task<KeyRead[]> {
+  *#settle(of: OfLink, keys: readonly KeyToRead[], reads: readonly KeyRead[]): Task<KeyRead[]> {
     const unsettled = reads.flatMap((read, at) =>
       "body" in read && read.digests.some((digest) => digest !== read.kept)
         ? { id: (keys[at] as KeyToRead).id, body: read.body, at }

@@ -11,7 +11,8 @@ import type { Membership } from "../membership/membership.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import type { CopyService } from "./copy-service.js";
-import { FEED_WAIT_MS, type FeedService } from "./feed-service.js";
+import type { FeedService } from "./feed-service.js";
+import { FEED_WAIT_MS } from "./own-feed.js";
 
 export type LinkRequest = MessageOf<"link-feed" | "link-copies" | "link-store">;
 

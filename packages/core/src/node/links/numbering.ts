@@ -1,17 +1,15 @@
 /**
- * Assigns change feed numbers to the records that a bucket already had before it was linked. The bucket's feed can be
+ * Assigns change feed numbers to the records that a bucket already had before a link or a subscription followed it. The bucket's feed can be
  * read meanwhile, but reports that it has more entries until the numbering is done.
  */
 import { allCountedAs, type KeyId } from "../../base/key-id.js";
 import { all, IDLE, noteFailure, Signal, wait, type Task } from "../../base/task.js";
-import type { SiteLink } from "../../links/link.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import { YES } from "../membership/facts/facts.js";
-import type { LinkFacts } from "../membership/link-facts.js";
+import type { Follower, Followers } from "../membership/followers.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
-import { recordOf, type Decided, type Held } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
@@ -23,15 +21,15 @@ export interface NumberingOptions {
   readonly tags: BucketTags;
   readonly stats: PartitionStats;
   readonly buckets: Buckets;
-  readonly linkFacts: LinkFacts;
+  readonly followers: Followers;
 }
 
 /**
- * The prefix of the names of flags on disk, one for each link. When a link is created, its buckets' existing records
- * have no feed numbers, and a background job assigns them. The link's flag says that this job has finished.
+ * The prefix of the names of flags on disk, one for each follower. When a follower is created, its buckets' existing
+ * records have no feed numbers, and a background job assigns them. The flag says that this job has finished.
  *
- * A flag for each bucket would not do, because writes get feed numbers only while their bucket has a link. If a bucket
- * is unlinked and later linked again, the records written in between must still be numbered.
+ * A flag for each bucket would not do, because writes get feed numbers only while their bucket is followed. The records
+ * that are written between two followers must still be numbered.
  */
 const PREFIX = "numbered/";
 const PACE = { records: 256, bytes: 1024 * 1024 };
@@ -48,36 +46,36 @@ export class Numbering {
   }
 
   *run(): Task {
-    const { linkFacts } = this.#options;
+    const { followers } = this.#options;
     const changed = new Signal();
-    linkFacts.listeners.add(() => changed.wake());
+    followers.onChange(() => changed.wake());
     yield* this.#loadMarks();
     for (;;) {
-      const link = linkFacts.all().find(({ id }) => !this.#done.has(PREFIX + id));
-      if (link === undefined) {
+      const follower = followers.of().find(({ id }) => !this.#done.has(PREFIX + id));
+      if (follower === undefined) {
         yield* changed.wait(IDLE);
         continue;
       }
       yield* this.#pacing.rest(0, "its turn");
-      if (yield* this.#number(link)) this.#done.add(PREFIX + link.id);
+      if (yield* this.#number(follower)) this.#done.add(PREFIX + follower.id);
       else {
-        yield* noteFailure(`the disk did not take the numbers for the link ${link.terms.name}`);
+        yield* noteFailure(`the disk did not take the numbers for ${follower.title}`);
         yield* this.#pacing.rest(RETRY_MS, "the next attempt");
       }
     }
   }
 
   isDone(bucket: string): boolean {
-    return this.#options.linkFacts.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
+    return this.#options.followers.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
   }
 
   /**
-   * Loads the flags on disk that say for which links all records of their buckets have a feed number. It also deletes
-   * the flags of links that were removed.
+   * Loads the flags on disk that say for which followers all records of their buckets have a feed number. It also deletes
+   * the flags of followers that were removed.
    */
   *#loadMarks(): Task {
-    const { storage, linkFacts } = this.#options;
-    const known = new Set(linkFacts.all().map(({ id }) => PREFIX + id));
+    const { storage, followers } = this.#options;
+    const known = new Set(followers.of().map(({ id }) => PREFIX + id));
     const unknown: string[] = [];
     const visit = (name: string): unknown => (known.has(name) ? this.#done.add(name) : unknown.push(name));
     yield* wait<void>((done) => storage.scanMeta(PREFIX, visit, done));
@@ -85,12 +83,12 @@ export class Numbering {
   }
 
   /**
-   * Gives a feed number to every record in the link's buckets that lacks one, and then stores a flag on disk that says
+   * Gives a feed number to every record in the follower's buckets that lacks one, and then stores a flag on disk that says
    * so. Returns false if the disk has refused a write meanwhile, since a record may then still be without its number.
    */
-  *#number({ id, terms }: SiteLink): Task<boolean> {
+  *#number({ id, buckets }: Follower): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
-    const counted = new Set(terms.buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
+    const counted = new Set(buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
     const { rollbacks } = replica.writer;
     for (let partition = 0; counted.size > 0 && partition < environment.identity.partitions; partition++) {
       if (stats.mayHave(partition, counted)) yield* this.#numberPartition(partition, counted);
@@ -110,18 +108,7 @@ export class Numbering {
         if (record && record.number === undefined) found.push({ partition, hash: stored.hash, id: stored.key.slice() });
       },
     );
-    while (yield* walk.next()) yield* all(found.splice(0).map((key) => wait<void>((done) => this.#keep(key, done))));
-  }
-
-  /**
-   * Writes a record again without changing its state. Every write in a linked bucket gets a feed number, so this puts
-   * the key into the change feed.
-   */
-  #keep(key: KeyId, done: () => void): void {
-    const decide = (held: Held): Decided => {
-      if (recordOf(held) === undefined) done();
-      return recordOf(held);
-    };
-    this.#options.replica.modify(key, decide, done);
+    const number = (key: KeyId): Task<boolean> => wait((done) => replica.renumber(key, undefined, done));
+    while (yield* walk.next()) yield* all(found.splice(0).map(number));
   }
 }

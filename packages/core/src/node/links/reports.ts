@@ -12,13 +12,13 @@ import { plainText } from "../../links/messages.js";
 import type { Narrowing } from "../../links/narrowing.js";
 import { restoredHalt, type Halt } from "../../links/pairing.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
+import type { Clock } from "../../ports/clock.js";
 import { clusterIdText } from "../api/identity.js";
 import { linkStates, type LinkView } from "../api/links.js";
 import type { Environment } from "../environment.js";
 import type { FactStore } from "../membership/facts/fact-store.js";
 import { FACT_VERSION } from "../membership/facts/facts.js";
 import type { Membership } from "../membership/membership.js";
-import { wallOf } from "./handshake.js";
 
 export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | keyof Narrowing | "via" | "lagMs"> {
   /**
@@ -103,6 +103,10 @@ export class LinkReports {
     return this.#heard(link)
       .filter((report) => this.#holds(report))
       .map(({ via }) => via);
+  }
+
+  lastContactAtMs(link: SiteLink): number {
+    return this.#times(this.#heard(link)).lastContactAtMs;
   }
 
   syncedAtMs(link: SiteLink): number {
@@ -207,7 +211,8 @@ function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state"
 }
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {
-  if (link.terms.readOnly) return `To resume, ${COPY_ANEW}`;
+  const safe = restored === undefined ? advice.copiedSite : advice.restoredSite(link.terms.name);
+  if (link.terms.readOnly) return `${safe} ${COPY_ANEW}`;
   const name = operands(link.terms.name);
   const { to, insecure } = link.terms;
   const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
@@ -216,5 +221,9 @@ function adviceFor(link: SiteLink, restored: Halt | undefined): string {
   const needsToken = restored !== undefined && isCalling(link);
   const command = needsToken ? `add --merge --to ${to} --link-token TOKEN${flags} ${name}` : `resync --merge ${name}`;
   const token = needsToken ? ". No backup has the token; if it is lost, repeat the invitation at the other site" : "";
-  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, ${advice.copySiteAnew("outdated")}${token}`;
+  return `${safe} \`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, ${advice.copySiteAnew("outdated")}${token}`;
+}
+
+export function wallOf(clock: Clock): number {
+  return Math.max(0, Math.floor(clock.wallMs()));
 }

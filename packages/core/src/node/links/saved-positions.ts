@@ -11,7 +11,7 @@ import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
 import { furthest } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
-import { cursorList, endingWithSpans } from "../../links/messages.js";
+import { cursorList, endingWithSpans } from "../../links/cursor-codec.js";
 import { pairingText } from "../../links/pairing.js";
 import { unlessMalformed } from "../../links/shapes.js";
 import { fields, u48, type ValueOf } from "../../wire/fields.js";

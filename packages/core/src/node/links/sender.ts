@@ -2,7 +2,7 @@
  * The sending direction of a link's connection. It offers the keys in the backlog, and sends the states that the other
  * site wants.
  */
-import { run, Signal, waitFor, type Task } from "../../base/task.js";
+import { Signal, type Task } from "../../base/task.js";
 import { sizeProblem } from "../../links/arrival.js";
 import { offerBytesOf, offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
 import type { Cuts, LargeState, Quality } from "../../links/cuts.js";
@@ -11,7 +11,6 @@ import { linkLimits } from "../../links/limits.js";
 import { plainText, roomFor, type LinkMessage } from "../../links/messages.js";
 import { Pace } from "../../links/pace.js";
 import type { Room } from "../../links/room.js";
-import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import { NO_STATE } from "./copy-service.js";
@@ -21,7 +20,6 @@ import type { KeyRead, KeyToRead, Majorities } from "./majorities.js";
 export interface SenderOptions {
   readonly environment: Environment;
   readonly membership: Membership;
-  readonly epochs: InFlightEpochs;
   readonly majorities: Majorities;
   readonly sendingRoom: Room;
 }
@@ -130,7 +128,6 @@ export class Sender {
     this.agreement.channel.scope.start(this.#send([key], 0, key), () => {
       this.#hasLargeBatch = false;
       this.large = undefined;
-      this.agreement.channel.unseenBytes = 0;
       this.onProgress();
     });
   }
@@ -173,17 +170,12 @@ export class Sender {
       const room = roomFor(keys.map(offerOf));
       if (!large) yield* channel.claim(this.options.sendingRoom, of.link, room, held);
       held.push(channel.expect("sending a batch", this.#bytes + room));
-      const reads = yield* this.#read(
-        keys.filter(({ isAsked }) => !isAsked),
-        room,
-      );
+      const asked = keys.filter(({ isAsked }) => !isAsked).map((key) => this.#toRead(key));
+      const reads = yield* this.options.majorities.read(of, asked, room, this.agreement.link.terms.readOnly);
       const [states, digests] = this.#statesOf(batch, keys, reads, room);
       const sentBytes = states.bodies.reduce((sum, { length }) => sum + length, 0);
       if (large) this.large = { name: large.name, bytes: large.bytes, beganMs: this.#nowMs, confirmedBytes: 0 };
-      const confirm = yield* large && channel.isCurrent
-        ? this.#sendInPieces(states)
-        : this.#sendWhole(states, sentBytes);
-      if (large && !channel.isCurrent) channel.unseenBytes = sentBytes;
+      const confirm = yield* large ? this.#sendInPieces(states) : this.#sendWhole(states, sentBytes);
 
       const stored = yield* channel.next("stored", batch, ({ problems }) => problems.length === keys.length);
       confirm?.();
@@ -195,35 +187,6 @@ export class Sender {
       if (!channel.scope.isStopped) this.#open--;
       this.#bytes -= bytes;
       for (const release of held) release();
-    }
-  }
-
-  /**
-   * Reads the states of a batch from their owners. The read counts as in flight, which delays reaping. Otherwise it
-   * could get an old copy from one owner, then find the key absent at the others because they have just reaped its
-   * tombstone, and send the deleted value.
-   */
-  *#read(keys: readonly WaitingKey[], room: number): Task<KeyRead[]> {
-    const { epochs, majorities } = this.options;
-    const epoch = epochs.enter();
-    try {
-      const { link, of } = this.agreement;
-      const asked = keys.map((key) => this.#toRead(key));
-      const reads = yield* majorities.read(of, asked, room);
-      if (!link.terms.readOnly) return reads;
-      // The other site of a read-only link never sends anything back. If this site sent it a version that only one
-      // owner has, and then lost that owner, the two sites would differ permanently. So before the states that were
-      // just read are sent, store them on a majority of their owners here. Those writes continue even if the connection
-      // ends. They therefore need their own registration as in flight, which delays the reaping of tombstones.
-      const storing = epochs.enter();
-      return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
-        run(majorities.settle(of, asked, reads), (settled) => {
-          epochs.leave(storing);
-          done(settled);
-        });
-      });
-    } finally {
-      epochs.leave(epoch);
     }
   }
 

@@ -8,18 +8,20 @@ import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
 import { areSources } from "../../links/sources.js";
 import type { BucketChange, BucketConfig } from "../api/api.js";
 import { bucketChangeProblem, defaultBucketSettings } from "../api/bucket-change.js";
+import { withRenamedValues } from "../membership/facts/bucket-entry.js";
 
 export interface ToldSettings {
   readonly settings: BucketChange;
   readonly sources: string;
 }
 
-export function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: BucketConfig): BucketChange {
+export function sharedOf({ conflicts, ordered = false, ttl, merge, changes, schema }: BucketConfig): BucketChange {
   return {
     conflicts,
     ordered,
     ttl: ttl ?? null,
     merge: merge ?? null,
+    schema: schema ?? null,
     changes: changes ?? defaultBucketSettings.changes,
   };
 }
@@ -28,7 +30,7 @@ export function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: Bu
 export function parseSettings(json: string): ToldSettings | undefined {
   try {
     const told = JSON.parse(json) as BucketConfig & { sources: unknown };
-    const settings = sharedOf(told);
+    const settings = sharedOf(withRenamedValues(told));
     const { sources } = told;
     const isValid = settings.conflicts !== undefined && bucketChangeProblem(settings) === undefined;
     return isValid && areSources(sources) ? { settings, sources } : undefined;

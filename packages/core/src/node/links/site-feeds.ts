@@ -4,7 +4,7 @@
  */
 import { sleep, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog } from "../../links/backlog.js";
-import { feedName, further, type Cursor } from "../../links/feed.js";
+import { feedName, further, numbersBetween, type Cursor } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import { isReadOnlyCaller } from "../../links/link.js";
 import { rolledBack, type Halt } from "../../links/pairing.js";
@@ -154,7 +154,7 @@ export class SiteFeeds {
   #newsOf(cursor: Cursor): Cursor | undefined {
     const saved = this.#savedOf(cursor);
     const { reached = 0n, spans: known = [] } = saved.pass === cursor.pass ? saved : {};
-    const spans = this.agreement.channel.isCurrent ? cursor.spans?.filter((span) => !covers(known, span)) : undefined;
+    const spans = cursor.spans?.filter((span) => !covers(known, span));
     if (spans !== undefined && spans.length > 0) return { ...cursor, spans };
     return cursor.reached > reached ? { ...cursor, spans: undefined } : undefined;
   }
@@ -263,7 +263,7 @@ export class SiteFeeds {
       // keys.
       if (hasMore && link.terms.prefix === "" && !isReadOnlyCaller(link))
         source.entriesLeft +=
-          keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, Number(end - cursor.reached)));
+          keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, numbersBetween(cursor.reached, end)));
     }
   }
 

@@ -3,34 +3,29 @@
  * site, because the member that held the connection has stored a local copy of that site's position (I1064).
  */
 import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
-import { feedName, hasPassed } from "../../links/feed.js";
-import { linkLimits } from "../../links/limits.js";
+import { feedName } from "../../links/feed.js";
 import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placement/placements.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
-import type { FeedService } from "./feed-service.js";
 import type { LinkedBuckets } from "./linked-buckets.js";
+import type { OwnFeed, Tally } from "./own-feed.js";
 import type { LinkReports } from "./reports.js";
 import type { SavedPositions } from "./saved-positions.js";
 
 export interface UnsentOptions {
   readonly environment: Environment;
   readonly membership: Membership;
-  readonly placements: Placements;
   readonly linkFacts: LinkFacts;
   readonly linked: LinkedBuckets;
   readonly feedNumbers: FeedNumbers;
-  readonly feedService: FeedService;
+  readonly ownFeed: OwnFeed;
   readonly positions: SavedPositions;
   readonly reports: LinkReports;
 }
 
 const LOOK_MS = 500;
-/** The pause after each full page of a change feed, so that counting a long feed takes little of the member's time. */
-const PAUSE_MS = 20;
 /**
  * While a link has no connection, this member repeatedly counts its keys that wait to be sent. The pause between two
  * counts is at least `factor` times as long as the last count took, plus `linkMs` for each link of this site.
@@ -92,31 +87,20 @@ export class UnsentKeys {
   }
 
   /**
-   * Counts this member's part of the keys that the link has not sent to the other site yet. If n owners of a key are
-   * up, each counts the key as 1/n, so that the counts of all members add up to the total. Returns undefined if
+   * Counts this member's part of the keys that the link has not sent to the other site yet. Returns undefined if
    * counting is not possible now.
    */
   *#count(link: SiteLink): Task<number | undefined> {
-    const { environment, feedService, linked, placements, positions, reports } = this.options;
+    const { environment, ownFeed, linked, positions } = this.options;
     if (isReadOnlyCaller(link)) return 0;
     const sent = link.pairing && (yield* positions.read(link, "sent"));
     if (sent?.ok === false) return undefined;
     const cursors = new Map(sent?.value.cursors.map((cursor) => [feedName(cursor), cursor]));
-    let keys = 0;
+    const tally: Tally = { keys: 0, first: undefined };
     for (const bucket of link.terms.buckets) {
       const cursor = cursors.get(feedName({ instance: environment.identity.instance, bucket }));
-      for (let after = cursor?.reached ?? 0n; ; yield* sleep(environment.clock, PAUSE_MS, "its turn")) {
-        const page = yield* feedService.page(bucket, after, linkLimits.batchKeysMax);
-        if (page === undefined) return undefined;
-        for (const { id, number } of page.entries) {
-          after = number;
-          if (hasPassed(cursor, number) || !linked.mayOffer(link, id)) continue;
-          const owners = placements.of(placements.keyOf(id).partition).all.filter((name) => reports.isUp(name));
-          if (owners.includes(environment.self)) keys += 1 / owners.length;
-        }
-        if (page.entries.length < linkLimits.batchKeysMax) break;
-      }
+      if (!(yield* ownFeed.count(bucket, cursor, ({ id }) => linked.mayOffer(link, id), tally))) return undefined;
     }
-    return keys;
+    return tally.keys;
   }
 }

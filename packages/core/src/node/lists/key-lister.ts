@@ -7,12 +7,10 @@ import { PlainState } from "../../versions/plain/plain-state.js";
 import type { KeyPage, Reply } from "../api/api.js";
 import type { ItemPage, PageItem } from "../api/ranges.js";
 import type { Membership } from "../membership/membership.js";
-import { withBoundCursors, type BoundCursorParts } from "../ranges/bound-cursors.js";
+import { withBoundCursors } from "../ranges/bound-cursors.js";
 import { Item } from "../ranges/item.js";
 import { beginPage, type PageIntakeParts } from "../ranges/page-intake.js";
-import { Walk } from "../ranges/walk.js";
-import { HashCursor } from "./by-hash/hash-cursor.js";
-import { HashWalk, type HashWalkParts } from "./by-hash/hash-walk.js";
+import { Walk, type WalkParts } from "../ranges/walk.js";
 import { NameWalk } from "./name-walk.js";
 
 export interface KeyQuery {
@@ -33,9 +31,7 @@ export interface KeyQuery {
   readonly withinMs?: number;
 }
 
-type KeyListerParts = HashWalkParts &
-  PageIntakeParts &
-  BoundCursorParts & { readonly membership: Pick<Membership, "memberTable"> };
+type KeyListerParts = WalkParts & PageIntakeParts & { readonly membership: Pick<Membership, "memberTable"> };
 
 const BAD_CURSOR = fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it");
 /** The largest state that a page includes. The client reads a key with a larger state separately. */
@@ -49,7 +45,7 @@ export class KeyLister {
 
   list(query: KeyQuery, timeoutMs: number, reply: Reply<KeyPage>): void {
     const list = [query.items === true ? "items" : "keys", query.bucket, query.prefix] as const;
-    withBoundCursors(this.parts, list, query.cursor, reply, (cursor, answer) =>
+    withBoundCursors(list, query.cursor, reply, (cursor, answer) =>
       this.#list(cursor === undefined ? query : { ...query, cursor }, timeoutMs, answer),
     );
   }
@@ -61,28 +57,25 @@ export class KeyLister {
     const kind = buckets.kindOf(bucket);
     const hasSorts = isOrderedKind(kind) && (query.items === true || withStates);
     const isOfKeys = isOrderedKind(kind) && !hasSorts;
-    const byHash = this.#goesByHash(query) ? new HashCursor(environment, isOfKeys) : undefined;
-    const span = byHash && query.cursor !== undefined ? byHash.open(query.cursor) : spanOfPart(0, 1);
-    if (span === undefined) return reply(BAD_CURSOR);
+    if (query.cursor?.startsWith(KEY_CURSOR_MARK) === false) return reply(BAD_CURSOR);
     const pageOf = ({ items, cursor }: ItemPage): KeyPage => ({
       keys: items.map(({ key }) => key),
       ...(hasSorts && { sorts: items.map(({ sort = "" }) => sort) }),
       ...(withStates && { states: items.map((item) => this.#stateOf(item)) }),
-      cursor: cursor && (byHash?.from(cursor) ?? KEY_CURSOR_MARK + cursor),
+      cursor: cursor && KEY_CURSOR_MARK + cursor,
     });
     const hangup = {
       get hasHappened(): boolean {
         return isWanted?.() === false;
       },
     };
-    const cursor = byHash ? undefined : query.cursor?.slice(KEY_CURSOR_MARK.length);
+    const cursor = query.cursor?.slice(KEY_CURSOR_MARK.length);
     const prefix = idPrefixOf(environment.primitives, bucket, query.prefix, kind);
     const asked = { bucket, limit, cursor, r: "quorum", withinMs, isList: true } as const;
     beginPage(parts, asked, { timeoutMs, hangup }, (page) => reply(page.ok ? ok(pageOf(page.value)) : page), {
-      plan: () => ok({ prefix, head: NOTHING, span, after: undefined }),
+      plan: () => ok({ prefix, head: NOTHING, span: spanOfPart(0, 1), after: undefined }),
       run(read) {
-        if (byHash !== undefined) new HashWalk(parts, read, byHash.named).run();
-        else if (withStates) new Walk(parts, read).run();
+        if (withStates) new Walk(parts, read).run();
         else new NameWalk(parts, read, isOfKeys).run();
       },
     });
@@ -103,14 +96,6 @@ export class KeyLister {
       else if (leftMs > timeoutMs / 4) clock.after(0, () => this.hasKeys(bucket, leftMs, reply, next));
       else reply(fail("overloaded", `the replicas did not report in time whether ${bucket} has keys; try again`));
     });
-  }
-
-  /**
-   * Whether the list must be sorted by hash, because its cursor is from release 0.2. Such a cursor cannot be converted
-   * into a position in the sorted index (I562).
-   */
-  #goesByHash({ cursor }: KeyQuery): boolean {
-    return cursor !== undefined && !cursor.startsWith(KEY_CURSOR_MARK);
   }
 
   #stateOf(item: PageItem): Uint8Array {

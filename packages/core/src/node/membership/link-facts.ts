@@ -2,9 +2,8 @@
  * The links to other sites (cross-cluster replication) that are in effect on this member. A link's configuration
  * consists of several parts. Each is gossiped as a fact `fact/link/ID/PART`, which any member may publish.
  */
-import { compareBytes, equalBytes, Reader, Writer } from "../../base/bytes.js";
-import { fail, ok } from "../../base/failure.js";
-import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
+import { Reader } from "../../base/bytes.js";
+import { readStamp, type Stamp } from "../../base/hlc.js";
 import type { Primitives } from "../../base/primitives.js";
 import { EXAMPLE_PARTS, isCalling, linkBucketsProblem, linkNameProblem } from "../../links/link.js";
 import type { LinkParts, LinkTerms, SiteLink } from "../../links/link.js";
@@ -13,17 +12,19 @@ import { successorOf } from "../../links/rivals.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import type { Reply } from "../api/api.js";
 import type { FactStore } from "./facts/fact-store.js";
-import { FACT_VERSION, factProblem, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts/facts.js";
+import { FACT_VERSION, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts/facts.js";
+import { NewestFacts } from "./newest-facts.js";
+
+interface LinkFact {
+  readonly id: string;
+  readonly stamp: Stamp;
+  readonly part: Partial<LinkParts>;
+}
 
 const NO_LINKS: readonly SiteLink[] = [];
 
 export class LinkFacts {
-  /**
-   * Each part of the configuration of a link to another site is gossiped as a fact, and several members may have
-   * published different values for it. This map has the encoded value with the highest timestamp, by the fact's key
-   * (`fact/link/ID/PART`).
-   */
-  readonly #newest = new Map<string, { readonly stamp: Stamp; readonly value: Uint8Array }>();
+  readonly #facts: NewestFacts<LinkFact>;
   readonly #parts = new Map<string, Partial<SiteLink>>();
   readonly #links = new Map<string, SiteLink>();
   readonly #byBucket = new Map<string, readonly SiteLink[]>();
@@ -42,11 +43,17 @@ export class LinkFacts {
 
   constructor(
     readonly primitives: Primitives,
-    readonly facts: FactStore,
-    readonly stamp: (floor: Stamp) => Stamp,
+    facts: FactStore,
+    stamp: (floor: Stamp) => Stamp,
   ) {
-    for (const { key, value } of facts.entries(linkPrefix)) this.#learn(key, value);
-    facts.watch(linkPrefix, ({ key, value }) => this.#heard(key, value), { isUrgent: true });
+    this.#facts = new NewestFacts({
+      facts,
+      stamp,
+      prefix: linkPrefix,
+      subject: "the link",
+      read: (key, value) => readLinkFact(primitives, key, value),
+      apply: (fact) => this.#learn(fact),
+    });
   }
 
   get isEmpty(): boolean {
@@ -90,40 +97,13 @@ export class LinkFacts {
 
   /** Publishes one part of a link's configuration, and calls `reply` when it is on this member's disk. */
   publish<Part extends keyof LinkParts>(id: string, part: Part, content: LinkParts[Part], reply: Reply<true>): void {
-    const key = `${linkPrefix}${id}/${part}`;
-    const writer = new Writer(this.primitives.text);
-    writer.u8(part === "terms" && isNarrow(content as LinkTerms) ? NARROW_TERMS_VERSION : FACT_VERSION);
-    writer.uvarint(this.stamp(this.#newest.get(key)?.stamp ?? NO_STAMP));
-    writer.string(JSON.stringify(content));
-    const value = writer.take();
-    const problem = factProblem(this.primitives, key, value);
-    if (problem !== undefined) return reply(fail("too-large", `the link can't be stored: ${problem}`));
-    this.facts.publish(key, value, (error) => {
-      if (error === undefined) this.#learn(key, value);
-      reply(error === undefined ? ok(true) : NOT_KEPT);
-    });
+    const version = part === "terms" && isNarrow(content as LinkTerms) ? NARROW_TERMS_VERSION : FACT_VERSION;
+    this.#facts.publish(`${id}/${part}`, content, reply, version);
   }
 
-  /**
-   * Handles a gossiped change of a fact about a link. If no member publishes the newest known value any more, this
-   * member publishes it. That happens when the fact's author was started from an old copy of its data directory (I80).
-   */
-  #heard(key: string, value: Uint8Array | undefined): void {
-    if (value !== undefined) this.#learn(key, value);
-    const known = this.#newest.get(key)?.value;
-    if (known !== undefined && !this.facts.gossip.entriesWithPrefix(key).some((each) => equalBytes(each.value, known)))
-      this.facts.publish(key, known, () => {});
-  }
-
-  #learn(key: string, value: Uint8Array): void {
-    const fact = readLinkFact(this.primitives, key, value);
-    const known = this.#newest.get(key);
-    if (fact === undefined) return;
-    const { id, stamp, part } = fact;
-    if (known !== undefined && (stamp - known.stamp || compareBytes(value, known.value)) <= 0) return;
+  #learn({ id, part }: LinkFact): void {
     const parts = { ...this.#parts.get(id), ...part };
     const { terms } = parts;
-    this.#newest.set(key, { stamp, value });
     this.#parts.set(id, parts);
     this.#apply(id, terms && parts.removed === undefined ? { ...parts, id, terms } : undefined);
   }
@@ -146,11 +126,7 @@ export class LinkFacts {
 }
 
 /** Decodes a fact about a link. Returns undefined if it is invalid, or in the format of a later release. */
-export function readLinkFact(
-  { text }: Primitives,
-  key: string,
-  value: Uint8Array,
-): { readonly id: string; readonly stamp: Stamp; readonly part: Partial<LinkParts> } | undefined {
+export function readLinkFact({ text }: Primitives, key: string, value: Uint8Array): LinkFact | undefined {
   const [id = "", name = ""] = key.slice(linkPrefix.length).split("/");
   if (!isKnownVersion(key, value) || !Object.hasOwn(EXAMPLE_PARTS, name)) return undefined;
   const reader = new Reader(text, value, 1);
@@ -162,5 +138,3 @@ export function readLinkFact(
   const problem = part.terms && (linkNameProblem(part.terms.name) ?? linkBucketsProblem(part.terms.buckets));
   return content === undefined || problem ? undefined : { id, stamp, part };
 }
-
-const NOT_KEPT = fail("storage-failed", "this member could not write the link to its disk; ask another", "unknown");

@@ -7,23 +7,19 @@
 import { NO_REPORT, SILENT_MS, type PeerReport, type Promptness } from "../../base/promptness.js";
 import { SlowPeers } from "../../base/slow-peers.js";
 import type { Clock } from "../../ports/clock.js";
-import type { Hello, Message } from "../../wire/messages.js";
+import type { Message } from "../../wire/messages.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Membership } from "./membership.js";
-import type { Releases } from "./members/releases.js";
 
 export interface SlowMembersOptions {
   readonly self: string;
   readonly clock: Clock;
   readonly peers: Pick<Peers, "askWithin" | "tell">;
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
-  readonly releases: Pick<Releases, "protocolOf">;
   /** How long an fsync or a read takes on this node's disk at present, in milliseconds. */
   readonly diskMs: () => number;
 }
 
-/** The first protocol version that has the messages `status` and `seems-slow`. */
-const PROTOCOL = 6;
 /**
  * A member that seems slow is told so every `everyMs`. It treats each such message as valid for the longer `validMs`,
  * because its process may stall between two of them.
@@ -65,6 +61,7 @@ export class SlowMembers {
   readonly #byInstance = new Map<number, Promptness>();
   #accusedAtMs = -Infinity;
   #announcedAtMs = -Infinity;
+  #stalledAtMs = -Infinity;
 
   constructor(options: SlowMembersOptions) {
     this.#options = options;
@@ -96,6 +93,11 @@ export class SlowMembers {
     return name === this.#options.self ? this.#isAccused() : this.#byName.get(name)?.promptness.isSlow === true;
   }
 
+  /** Like {@link isSlow}, but also while so many members are slow that none gives up its documents. */
+  isJudgedSlow(name: string): boolean {
+    return name === this.#options.self ? this.#isAccused() : this.#byName.get(name)?.promptness.isJudgedSlow === true;
+  }
+
   isSilent(name: string): boolean {
     return this.#byName.get(name)?.promptness.isSilent === true;
   }
@@ -105,7 +107,10 @@ export class SlowMembers {
    * Members with a lower rank are asked first.
    */
   rankOf(name: string): number {
-    return name === this.#options.self ? Number(this.#isAccused()) : (this.#byName.get(name)?.promptness.rank ?? 0);
+    const { self, clock } = this.#options;
+    if (name !== self) return this.#byName.get(name)?.promptness.rank ?? 0;
+    if (!this.#isAccused()) return 0;
+    return clock.monotonicMs() - this.#stalledAtMs < TELL.validMs ? 2 : 1;
   }
 
   /**
@@ -130,14 +135,16 @@ export class SlowMembers {
 
   /**
    * Calls `run` once if the member becomes a worse choice for requests than it is now (see {@link rankOf}). That
-   * happens when one of its responses becomes overdue, or when it is judged slow from its response times. The returned
-   * function cancels this.
+   * happens when one of its responses becomes overdue, or when it is judged slow from its response times. `run` is
+   * also called after `latestMs`. The returned function cancels this.
    */
-  whenBehind(name: string, run: () => void): () => void {
-    if (name === this.#options.self) return () => {};
+  whenBehind(name: string, run: () => void, latestMs = Infinity): () => void {
+    const { self, clock } = this.#options;
+    if (name === self) return () => {};
+    const dueAtMs = clock.monotonicMs() + latestMs;
     const promptness = this.of(name);
     const { rank } = promptness;
-    return promptness.until(() => promptness.rank > rank, run);
+    return promptness.until(() => promptness.rank > rank || clock.monotonicMs() >= dueAtMs, run);
   }
 
   /** Calls `run` once if the member stops responding or seems down. The returned function cancels this. */
@@ -157,21 +164,16 @@ export class SlowMembers {
   defers(name: string, hasRole: boolean, chooseAgain: () => void): boolean {
     const { clock } = this.#options;
     const promptness = this.of(name);
-    const isClear = (): boolean =>
-      promptness.isChecked(clock.monotonicMs()) && !(hasRole && promptness.isLate && !promptness.isSlow);
+    const isUndecided = (): boolean => promptness.isLate && !promptness.isSlow && !promptness.isFoundSlow;
+    const isClear = (): boolean => promptness.isChecked(clock.monotonicMs()) && !(hasRole && isUndecided());
     if (isClear()) return false;
     promptness.until(isClear, chooseAgain);
     return true;
   }
 
-  /**
-   * Returns the response to a ping. If the caller's protocol allows it, the response includes this node's disk latency,
-   * and whether the other members find this node slow.
-   */
-  reportTo({ role, name, process }: Hello): Message {
-    const { releases, diskMs } = this.#options;
-    const protocol = role === "client" ? process : releases.protocolOf(name);
-    if (protocol < PROTOCOL) return { kind: "pong" };
+  /** Returns the response to a ping: this node's disk latency, and whether the other members find this node slow. */
+  report(): Message {
+    const { diskMs } = this.#options;
     return { kind: "status", diskMs: Math.round(diskMs()), isSlow: this.#isAccused() };
   }
 
@@ -200,7 +202,7 @@ export class SlowMembers {
    * now. Otherwise they would only find out when their next requests to it are delayed.
    */
   suspectSelf(): void {
-    const nowMs = this.#options.clock.monotonicMs();
+    const nowMs = (this.#stalledAtMs = this.#options.clock.monotonicMs());
     if (nowMs - this.#announcedAtMs < REMIND_MS) return;
     this.#announcedAtMs = nowMs;
     this.#tell(this.#others(), this.#options.self);
@@ -226,7 +228,7 @@ export class SlowMembers {
 
   #tell(members: readonly string[], name: string): void {
     for (const member of members)
-      if (this.#understands(member)) this.#options.peers.tell(member, { kind: "seems-slow", name });
+      if (this.#options.membership.seemsAlive(member)) this.#options.peers.tell(member, { kind: "seems-slow", name });
   }
 
   /**
@@ -238,13 +240,9 @@ export class SlowMembers {
     if (this.#accusedAtMs === -Infinity) return false;
     const sinceMs = this.#options.clock.monotonicMs() - TELL.validMs;
     if (this.#accusedAtMs < sinceMs) this.#accusedAtMs = -Infinity;
-    const judges = this.#others().filter((name) => this.#understands(name));
+    const judges = this.#others().filter((name) => this.#options.membership.seemsAlive(name));
     const accusers = judges.filter((name) => this.#knownOf(name).accusedAtMs >= sinceMs);
     return accusers.length >= 2 && 2 * accusers.length > judges.length;
-  }
-
-  #understands(name: string): boolean {
-    return this.#options.membership.seemsAlive(name) && this.#options.releases.protocolOf(name) >= PROTOCOL;
   }
 
   #others(): string[] {

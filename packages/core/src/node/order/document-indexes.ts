@@ -3,7 +3,6 @@
  * document to its index keys (decision 86).
  */
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
-import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
 import { showDocument } from "../../merging/read/document.js";
 import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "../../merging/values/json.js";
@@ -21,7 +20,7 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * because a write removes a key's old entries by computing them again, and so would miss those that the earlier release
  * stored.
  */
-const MERGE_VERSION = 4;
+const MERGE_VERSION = 5;
 /**
  * The version that goes into the ID by which members name an index in their queries to each other. It stays the same
  * across releases where possible, so that finds work during a rolling upgrade.
@@ -78,10 +77,10 @@ export function documentIndexes(
     const peerId = idAt(PEER_VERSION);
     const paths = namesOfPaths(index);
     const isLocal = index.local === true;
-    const keysOf: IndexDefinition["keysOf"] = (value, key, onCut) => {
+    const keysOf: IndexDefinition["keysOf"] = (value, key) => {
       const json = documentIn(value, primitives.text);
       if (json === undefined) return NO_KEYS;
-      const keys = keysIn(json, paths, onCut);
+      const keys = keysIn(json, paths);
       for (const parts of keys) {
         if (isLocal) parts.unshift(key);
         // Add the key as a part of its own, so that ties are sorted by key. The item's ID, which follows the parts,
@@ -98,21 +97,13 @@ export function documentIndexes(
 
 /**
  * Computes a document's index keys, each with one part per path. Normally there is one index key. If a path has a `*`,
- * there is one for each distinct value that the `*` matches, up to a limit, beyond which `onCut` is called.
+ * there is one for each distinct value that the `*` matches.
  */
-function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undefined): string[][] {
+function keysIn(json: Json, paths: readonly Names[]): string[][] {
   const listed = paths.findIndex((names) => names.includes(EACH));
   const parts = paths.map((names, at) => (at === listed ? "" : partOfValue(valueAt(json, names))));
   if (listed < 0) return [parts];
-  const distinct = new Set<string>();
-  for (const value of valuesAt(json, paths[listed] as Names)) {
-    const part = partOfValue(value);
-    if (distinct.size === limits.indexElementsMax && !distinct.has(part)) {
-      onCut?.();
-      break;
-    }
-    distinct.add(part);
-  }
+  const distinct = new Set(valuesAt(json, paths[listed] as Names).map(partOfValue));
   return Array.from(distinct, (part) => parts.with(listed, part));
 }
 

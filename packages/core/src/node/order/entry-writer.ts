@@ -38,7 +38,7 @@ export class EntryWriter implements EntriesToKeep {
    */
   readonly indexListeners = new Set<(bucket: string) => void>();
   /**
-   * For a metric: how often a document's array had more distinct elements than a secondary index accepts, so that only
+   * For a metric: how often a document's array had larger entries than a secondary index accepts, so that only
    * some were indexed. It is counted for each index, whenever a write or an index build computes the document's
    * entries.
    */
@@ -67,8 +67,8 @@ export class EntryWriter implements EntriesToKeep {
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
     if (isSame && indexes.builds.length === 0 && before?.number === after?.number) return undefined;
-    let old = before === undefined ? [] : isSame ? feedEntries(key, before) : entriesOf(states, key, before);
-    let now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
+    let old = before === undefined ? [] : isSame ? feedEntries(states, key, before) : entriesOf(states, key, before);
+    let now = after === undefined ? [] : isSame ? feedEntries(states, key, after) : entriesOf(states, key, after);
     if (indexes.builds.length > 0) {
       const kept = this.#keptFor(key, indexes);
       const oldValues = valuesToIndex(states, kept, before);

@@ -3,6 +3,7 @@
  * index (`head`), the index key that was computed from the value, and the record's own key and sort key.
  */
 import { namesOf, SLASH } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
 import { decodeIntent } from "../../consensus/transactions/intent.js";
 import { indexPosition } from "../../ordering/index-positions.js";
@@ -42,6 +43,10 @@ export function valuesToIndex(
     .map(({ bytes, contentType }) => ({ value: bytes, contentType }));
 }
 
+/**
+ * Every entry repeats the record's key and the values of the index's other paths, so those of a long array could be
+ * thousands of times as large as the document. `onCut` is called if a limit on their size leaves some out.
+ */
 export function indexEntries(
   { primitives }: States,
   indexes: readonly KeptIndex[],
@@ -54,8 +59,17 @@ export function indexEntries(
   const name = id.slice(id.indexOf(SLASH) + 1);
   const { key } = namesOf(primitives, id);
   for (const value of values)
-    for (const { head, definition } of indexes)
-      for (const indexKey of definition.keysOf(value, key, onCut))
-        entries.push(indexPosition(primitives.text, indexKey, name, head));
+    for (const { head, definition } of indexes) {
+      let bytes = 0;
+      for (const indexKey of definition.keysOf(value, key)) {
+        const entry = indexPosition(primitives.text, indexKey, name, head);
+        bytes += entry.length;
+        if (bytes > limits.indexDocumentBytesMax) {
+          onCut?.();
+          break;
+        }
+        entries.push(entry);
+      }
+    }
   return entries;
 }

@@ -64,7 +64,7 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
   // soon. It is the record's last expiry time if both of these hold, and otherwise Infinity:
   //
   // - The record may be collected shortly after its last expiry (`lanes.soon`).
-  // - Its bucket is not linked to another site, which could delay that. Only records of linked buckets have a `number`,
+  // - No link or subscription follows its bucket, which could delay that. Only records of such buckets have a `number`,
   //   their place in the change feed.
   const goesMs = lane === lanes.soon && number === undefined ? (expiries.at(-1) as number) : Infinity;
   const mayHaveValues = state !== undefined || body.length > limits.emptiedBytesMin;

@@ -38,9 +38,7 @@ export function kindRefusal(
   //   item whose sort key is the empty string.
   if (via === "http" || via === "dynamodb" || via === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
-  // The client has addressed a strongly consistent bucket as an eventually consistent one. The usual error code for a
-  // request that does not fit its bucket's kind is `kind-fixed`. This one gets the general `bad-parameter`, because
-  // clients of release 0.1 get this refusal too, and do not know that code.
+  // The client has addressed a strongly consistent bucket as an eventually consistent one.
   if (isConsistent)
     return fail(
       "bad-parameter",

@@ -94,12 +94,10 @@ export interface DocumentPlan extends Quorum, Pick<DocumentWrite, "r" | "read"> 
   readonly judgesAttempt: boolean;
   /**
    * `hasLost`: the update runs again after a concurrent write came between its read and its write. `isImmediate`: its
-   * client awaited nothing between that read and this write. `isRemembered`: its client skipped the read.
-   * {@link DocumentWrite} explains what follows from each.
+   * client awaited nothing between that read and this write. {@link DocumentWrite} explains what follows from each.
    */
   readonly hasLost: boolean;
   readonly isImmediate: boolean;
-  readonly isRemembered: boolean;
 }
 
 /**

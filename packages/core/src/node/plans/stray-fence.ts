@@ -25,7 +25,7 @@ export function fencingStrays(buckets: Pick<Buckets, "kinds" | "isStray">, reque
     const isStray = asked.map(({ id }) => buckets.isStray(id));
     return isStray.includes(true) ? (reply) => answer(withoutStrays(reply, isStray)) : answer;
   }
-  const id = request.kind === "list" ? request.prefix : "id" in request ? request.id : undefined;
+  const id = "id" in request ? request.id : undefined;
   if (id === undefined || !buckets.isStray(id)) return answer;
   return (reply) => {
     const isFailure = reply.kind === "fenced" || (reply.kind === "stored" && reply.status !== "durable");

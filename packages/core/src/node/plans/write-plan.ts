@@ -2,7 +2,7 @@
  * Decodes a command into one of the four kinds of write in plans.ts, or refuses it. Every write passes here, alone or
  * in a batch, through any API.
  */
-import { fail, ok, reasonTexts, type Outcome } from "../../base/failure.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Handled } from "../../base/handled.js";
 import { isRegister, SLASH } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -13,7 +13,6 @@ import type { SentPatch } from "../../merging/write/patching.js";
 import { followsRead, isCurrentContext } from "../../versions/context-token.js";
 import { parseFollowingContext } from "../../versions/following-context.js";
 import { isJsonOrText } from "../../versions/reading/conflict.js";
-import { httpEditIn } from "../../wire/http-edit.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { DocumentWrite } from "../../wire/put-messages.js";
 import type { BucketConfig } from "../api/api.js";
@@ -31,14 +30,15 @@ type OfAll =
   | "expiresAtMs"
   | "ifAbsent"
   | "patch"
-  | "resultBytesMax";
+  | "resultBytesMax"
+  | "isRestored";
 type OfAvailable = "context" | "w" | "sloppy" | "changes" | "touch" | "replacesOwn" | "document";
 type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";
 
-export const NO_VERSIONS = reasonTexts["needs-versions"];
+export const NO_VERSIONS =
+  "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context";
 
 const NEEDS_VERSIONS = fail("bad-parameter", NO_VERSIONS, "none", { reason: "needs-versions" });
-const NOT_AN_UPDATE = fail("bad-parameter", reasonTexts["not-an-update"], "none", { reason: "not-an-update" });
 const ONLY_PUTS = "only a put can have the condition that the key has no value";
 
 /**
@@ -49,7 +49,7 @@ export function planWrite(
   command: Handled<PutCommand, Routing | OfAll | OfAvailable | OfRegisters>,
   bucket: Handled<
     BucketConfig,
-    "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "indexes" | "consistency" | "ordered"
+    "n" | "r" | "w" | "conflicts" | "ttl" | "merge" | "changes" | "indexes" | "consistency" | "ordered" | "schema"
   >,
   valueBytesMax: number,
 ): Outcome<WritePlan> {
@@ -110,17 +110,15 @@ function patchPlan(command: PutCommand, bucket: BucketConfig): Outcome<PatchPlan
 
 function documentPlan(command: PutCommand, document: DocumentWrite, bucket: BucketConfig): Outcome<DocumentPlan> {
   const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer, operation, context, sloppy } = command;
-  const { action, r, read, only, initial, start, olderRelease, hasLost, isImmediate, isRemembered = false } = document;
+  const { action, r, read, only, initial, start, base, attempt, hasLost, isImmediate } = document;
   if (value === undefined || command.patch !== undefined)
     return fail("bad-parameter", "a write of a document has a value, and says itself whether that is a patch");
-  if (isRemembered && action !== "update") return NOT_AN_UPDATE;
   if (initial !== undefined && action !== "update" && action !== "patch")
     return fail("bad-parameter", "only an update or a patch can start from an initial value");
   if (ifAbsent && action !== "put") return fail("bad-parameter", ONLY_PUTS);
   const patch = action === "patch" ? sentPatch(command) : undefined;
   if (patch?.ok === false) return patch;
   const following = action === "put" && operation !== undefined ? parseFollowingContext(context) : undefined;
-  const http = httpEditIn(read);
   return ok({
     kind: "document",
     edit: {
@@ -134,30 +132,23 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       writer,
       only,
       initial,
-      base: http?.base,
+      base,
       start,
-      olderRelease,
       operation: operation && { id: operation.id, check: operation.check },
     },
     patch: patch?.value,
     // If an HTTP caller has not said whether this is its update's first attempt (`unknown`), the update must be treated
-    // as a possible retry. The flag `maybeRetry` is set only in the plan, and not in the command, which may be
-    // forwarded to an owner of release 0.5.
-    //
-    // An update that has missed a newer version is normally refused, so that its caller runs the change again. Release
-    // 0.5 never refuses a flagged update for that reason, because an earlier attempt may have made the change already.
-    // It would thus skip the check for these first attempts too.
-    operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
-    judgesAttempt: http?.attempt !== undefined,
+    // as a possible retry.
+    operation: operation && attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
+    judgesAttempt: attempt !== undefined,
     context: following?.token ?? context,
     follows: following?.follows,
-    read: http === undefined ? read : undefined,
+    read,
     r,
     w: command.w ?? bucket.w,
     sloppy,
     hasLost: hasLost === true,
-    isImmediate: isImmediate === true && action === "update" && !isRemembered,
-    isRemembered,
+    isImmediate: isImmediate === true && action === "update",
   });
 }
 

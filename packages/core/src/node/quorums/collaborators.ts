@@ -5,7 +5,6 @@ import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { StableOwners } from "../fast-path/stable-owners.js";
 import type { Hints } from "../handoff/hints.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
-import type { Releases } from "../membership/members/releases.js";
 import type { Membership } from "../membership/membership.js";
 import type { Fence } from "../membership/placement/fence.js";
 import type { Placements } from "../membership/placement/placements.js";
@@ -72,5 +71,4 @@ export interface ForwardingParts extends Pick<Environment, "self" | "identity" |
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly slowMembers: SlowMembers;
   readonly membership: Pick<Membership, "seemsAlive">;
-  readonly releases: Pick<Releases, "protocolOf">;
 }

@@ -16,7 +16,6 @@ import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation
 import type { TracedAnswer } from "../../base/trace.js";
 import type { FunctionReply } from "../../wire/function-messages.js";
 import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
-import { packAlias } from "../../wire/release-0.2/alias-messages.js";
 import type { Fenced } from "../../wire/ring-messages.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
@@ -144,24 +143,12 @@ export class Forwarding {
       request,
       wanted: "put-done",
       isRepeatable: operation !== undefined && !isTraceless,
-      message: (again, owner) => this.#packed({ ...named(again), hops: 1 }, owner),
+      message: (again) => ({ ...named(again), hops: 1 }),
       reply,
       here: (again, answer) => here(named(again), answer),
       asFallback,
       ...this.#routeOf(request, command),
     });
-  }
-
-  /**
-   * Encodes a put for an owner. The size limit from a user's grant (`resultBytesMax`) needs the message `limited-put`,
-   * which a member of release 0.4 does not know and would close the connection over.
-   */
-  #packed(put: PutCommand, owner: string): Message {
-    const { resultBytesMax } = put;
-    const isLimited = resultBytesMax !== undefined && put.operation?.alias === undefined;
-    return isLimited && this.node.releases.protocolOf(owner) >= 5
-      ? { kind: "limited-put", resultBytesMax, put }
-      : packAlias(put);
   }
 
   /**

@@ -6,21 +6,12 @@ import { fail, ok } from "../../base/failure.js";
 import { bareCursor, boundCursor, FOREIGN_CURSOR, isBound, type ListName } from "../../ordering/list-cursor.js";
 import type { Reply } from "../api/api.js";
 
-export interface BoundCursorParts {
-  /**
-   * Whether cursors may include a checksum of their query. False while some member runs release 0.3, which accepts only
-   * cursors without one, because the client may ask that member for the next page (I562).
-   */
-  readonly mayBindCursors: () => boolean;
-}
-
 /**
  * Runs a paged read with cursors that are tied to the query `list`. It verifies and strips the checksum of the client's
  * cursor, calls `read` with the bare cursor, and adds a checksum to the cursor that `read` returns. A cursor without a
- * checksum is accepted too, because releases up to 0.3 returned those.
+ * checksum is accepted too, because the typed client checks its cursors itself, and sends only the position.
  */
 export function withBoundCursors<Page extends { readonly cursor: string | null }>(
-  parts: BoundCursorParts,
   list: ListName,
   given: string | undefined,
   reply: Reply<Page>,
@@ -29,7 +20,7 @@ export function withBoundCursors<Page extends { readonly cursor: string | null }
   const bare = given !== undefined && isBound(given) ? bareCursor(list, given) : given;
   if (given !== undefined && bare === undefined) return reply(fail("bad-parameter", FOREIGN_CURSOR));
   read(bare, (page) => {
-    if (!page.ok || page.value.cursor === null || !parts.mayBindCursors()) return reply(page);
+    if (!page.ok || page.value.cursor === null) return reply(page);
     reply(ok({ ...page.value, cursor: boundCursor(list, page.value.cursor) }));
   });
 }

@@ -13,9 +13,15 @@ interface HedgingParts {
 }
 
 /**
- * Sends a request to a member, and passes the response to `done`. If the member falls behind meanwhile, and the budget
- * for hedged reads allows it, `hedge` is called so that the caller can ask further members. The returned function
- * cancels the request, after which neither callback is called.
+ * A page is overdue after this time, even without a verdict on its member. That may respond to pings but need many
+ * slow steps for a page, or may have lost its verdict when it seemed down.
+ */
+const OVERDUE_MS = 200;
+
+/**
+ * Sends a request to a member, and passes the response to `done`. If the member falls behind or the response is overdue,
+ * and the budget for hedged reads allows it, `hedge` is called so that the caller can ask further members. The returned
+ * function cancels the request, after which neither callback is called.
  */
 export function askHedging(
   { peers, slowMembers }: HedgingParts,
@@ -26,9 +32,7 @@ export function askHedging(
   hedge: () => void,
 ): () => void {
   slowMembers.judge.countRead();
-  const unwatch = slowMembers.whenBehind(member, () => {
-    if (slowMembers.judge.takeHedge()) hedge();
-  });
+  const unwatch = slowMembers.whenBehind(member, () => slowMembers.judge.takeHedge() && hedge(), OVERDUE_MS);
   const requestId = peers.ask(member, message, timeoutMs, (reply) => {
     unwatch();
     done(reply);

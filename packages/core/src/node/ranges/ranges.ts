@@ -11,24 +11,22 @@ import type { Reply } from "../api/api.js";
 import type { ItemPage, RangeQuery, RangeReads, ScanQuery } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import { unconfirmed } from "../plans/unconfirmed-refusals.js";
-import { withBoundCursors, type BoundCursorParts } from "./bound-cursors.js";
+import { withBoundCursors } from "./bound-cursors.js";
 import { boundsOf, takePage, type PageIntakeParts } from "./page-intake.js";
 import { Walk, type WalkParts } from "./walk.js";
 
 const NOTHING = new Uint8Array();
 
 export class Ranges implements RangeReads {
-  constructor(readonly parts: WalkParts & PageIntakeParts & BoundCursorParts) {}
+  constructor(readonly parts: WalkParts & PageIntakeParts) {}
 
   range(query: RangeQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
     const list = ["range", query.bucket, query.key, query.prefix ?? "", query.reverse === true] as const;
-    withBoundCursors(this.parts, list, query.cursor, reply, (cursor, answer) =>
-      this.#range({ ...query, cursor }, options, answer),
-    );
+    withBoundCursors(list, query.cursor, reply, (cursor, answer) => this.#range({ ...query, cursor }, options, answer));
   }
 
   scan(query: ScanQuery, options: RequestOptions, reply: Reply<ItemPage>): void {
-    withBoundCursors(this.parts, ["entries", query.bucket, query.prefix ?? ""], query.cursor, reply, (cursor, answer) =>
+    withBoundCursors(["entries", query.bucket, query.prefix ?? ""], query.cursor, reply, (cursor, answer) =>
       this.#scan({ ...query, cursor }, options, answer),
     );
   }

@@ -81,7 +81,7 @@ export class TransferService {
       scanStep(scan, ({ hash, digest }) => entries.push({ hash, digest }), done, { records: limit, bytes: Infinity }),
     );
     const total = Math.max(entries.length, stats.recordsIn(partition));
-    return { kind: "indexed", entries, more: next !== undefined, total, remembered: [] };
+    return { kind: "indexed", entries, more: next !== undefined, total };
   }
 
   /**

@@ -7,7 +7,7 @@ import { fail, ok } from "../../base/failure.js";
 import { idOf, isOrderedKind, isRegister, keyKinds, namesOf } from "../../base/key-id.js";
 import { together } from "../../base/repeat.js";
 import { idBytes, type OperationName } from "../../consensus/receipts.js";
-import { operationIdOf } from "../../wire/operation-tag.js";
+import { operationIdOf } from "../api/operation-tag.js";
 import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";

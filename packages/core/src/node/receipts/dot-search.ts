@@ -15,16 +15,15 @@ import type { Journal } from "../../receipts/journal.js";
 import { ONLY_INDEXED } from "../../receipts/volume.js";
 import { compareDots } from "../../versions/actor.js";
 import type { KeyState } from "../../versions/key-state.js";
-import { isSameCheck, type Operation } from "../../versions/operation.js";
+import { isOfSave, isSameCheck, type Operation } from "../../versions/operation.js";
 import { decodePast, isPast, type PastOperation } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
-import type { Message, OperationTag } from "../../wire/messages.js";
+import type { Message } from "../../wire/messages.js";
 import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Releases } from "../membership/members/releases.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
@@ -38,13 +37,10 @@ export interface DotSearchOptions {
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly slowMembers: Pick<SlowMembers, "isSlow">;
-  readonly releases: Pick<Releases, "isUpgrading">;
   readonly buckets: Pick<Buckets, "recentDeletionOf">;
   readonly journal: Journal;
   readonly receiptService: ReceiptService;
 }
-
-type Named = Pick<OperationTag, "id" | "check" | "alias">;
 
 export interface Searched {
   readonly receipts: readonly PastOperation[];
@@ -72,10 +68,8 @@ export class DotSearch {
     this.#options = options;
   }
 
-  mayHave(key: KeyId, operation: Named): boolean {
-    const { dot } = this.#options.journal;
-    const alias = this.#aliasOf(operation);
-    return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
+  mayHave(key: KeyId, operation: Operation): boolean {
+    return this.#options.journal.dot.mayHave(key, operation.id);
   }
 
   /**
@@ -83,22 +77,9 @@ export class DotSearch {
    * never reach it. The signs are a receipt of such an attempt, or another member's recent search for this write's
    * receipts.
    */
-  hasBegunElsewhere(key: KeyId, { id }: Named, { receipts }: Searched): boolean {
+  hasBegunElsewhere(key: KeyId, { id }: Operation, { receipts }: Searched): boolean {
     const isApplied = (each: PastOperation): boolean => equalBytes(each.operation.id, id) && !hadNoEffect(each);
     return receipts.some(isApplied) || this.#options.receiptService.searches.has(key, id);
-  }
-
-  /**
-   * The operation ids under which an earlier attempt may have left its deduplication record. Shortly after an upgrade
-   * from release 0.2, they include the different id that release 0.2 gave the same write.
-   */
-  idsOf(operation: Named): Uint8Array[] {
-    const alias = this.#aliasOf(operation);
-    return alias === undefined ? [operation.id] : [operation.id, alias.id];
-  }
-
-  #aliasOf({ alias }: Named): Operation | undefined {
-    return alias !== undefined && this.#options.releases.isUpgrading ? alias : undefined;
   }
 
   /**
@@ -189,20 +170,16 @@ export class DotSearch {
    * An earlier attempt counts only if `state` covers its dot. Otherwise it has reached too few disks, and the write
    * must run again. The exception is an attempt that created no version, which always counts.
    */
-  earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
+  earlier(key: KeyId, named: Operation, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
     const { clock } = this.#options.environment;
-    const ids = this.idsOf(named);
-    const own = ids
-      .flatMap((id) => this.#options.journal.dot.atHand(key, id))
-      .flatMap((receipt) => decodePast(receipt));
-    const isSame = ({ operation }: PastOperation): boolean =>
-      isSameCheck(named.check, operation.check) || operation.check === named.alias?.check;
+    const own = this.#options.journal.dot.atHand(key, named.id).flatMap((receipt) => decodePast(receipt));
+    const isSame = ({ operation }: PastOperation): boolean => isSameCheck(named.check, operation.check);
     const isInState = ({ dot }: PastOperation): boolean => state.vector.covers(dot);
     const deletedAt = this.#options.buckets.recentDeletionOf(key.id);
     const receipts = [...operationsOf(state), ...own, ...searched.receipts]
       // Ignore receipts from before the bucket's last deletion: an idempotency key can be used again after it (I1145).
       .filter((receipt) => receipt.stamp > deletedAt || isInState(receipt))
-      .filter(({ operation }) => ids.some((id) => equalBytes(operation.id, id)))
+      .filter(({ operation }) => equalBytes(operation.id, named.id))
       // Ignore the refusal of a different request: a client may correct a refused write, and send it again with the
       // same idempotency key.
       .filter((receipt) => refusalIn(receipt) === undefined || isSame(receipt))
@@ -213,7 +190,8 @@ export class DotSearch {
       checkOf: ({ operation }) => low32(operation.check),
       // An attempt that created no version has no dot that a state could cover, but its result is still final (I954).
       isCovered: (receipt) => isInState(receipt) || hadNoEffect(receipt),
-      isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
+      // An idempotency key may be used again after a while, but a read is never good for a second save.
+      isRecent: ({ stamp }) => isOfSave(named.id) || stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,
     });
   }

@@ -30,7 +30,7 @@ export interface NoEffectOptions {
 
 /**
  * The actor in the placeholder dot of a receipt for a write that created no version. No member has the instance id 0,
- * so no state covers such a dot, and release 0.3 ignores the receipt.
+ * so no state covers such a dot.
  */
 const NO_ACTOR = new ChainActor(0, 0, 0, 0);
 /**

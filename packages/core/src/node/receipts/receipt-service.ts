@@ -84,10 +84,9 @@ export class ReceiptService {
     });
   }
 
-  #inState({ of, ids, deletedAt }: FindReceipts, body: Uint8Array): Uint8Array[] {
+  #inState({ of, ids }: FindReceipts, body: Uint8Array): Uint8Array[] {
     if (of === "ballot" && isRegisterBody(body)) {
-      const { receipts, refusals, stamp } = decodeRegister(this.#options.environment.primitives.text, body);
-      if (deletedAt !== undefined && stamp > deletedAt) return [];
+      const { receipts, refusals } = decodeRegister(this.#options.environment.primitives.text, body);
       return ids
         .flatMap((id) => (id.length === ID_BYTES.ballot ? u64At(id, 0) : []))
         .flatMap((id) => findReceipt(receipts, id) ?? findReceipt(refusals, id, true) ?? [])

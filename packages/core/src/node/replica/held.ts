@@ -1,4 +1,5 @@
 /** Types for what a replica has stored for a key, and for changes to that record. */
+import type { FeedCause } from "../../links/feed.js";
 import type { Replacing } from "../../merging/write/discards.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
@@ -34,11 +35,8 @@ export interface Change extends Omit<LocalRecord, "digest"> {
    * this node's state. Its deduplication records must still reach the journal.
    */
   readonly outranked?: Uint8Array | undefined;
-  /**
-   * Moves the key to the end of this node's change feed although its state is unchanged, so that it is replicated to
-   * linked sites again.
-   */
-  readonly isOfferedAgain?: boolean;
+  /** Moves the key to the end of this node's change feed for this cause, although its state is unchanged. */
+  readonly renumbered?: FeedCause;
   /**
    * The writes in this change that may have dropped conflicting values, for example by resolving a conflict. This node
    * saves the dropped values separately, so that a person can view and restore them (overwritten-values.ts).

@@ -9,8 +9,9 @@
  *
  * These values belong to this node alone: they are in no Merkle tree, and no transfer, read or repair uses them.
  */
-import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
+import { equalBytes, high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { compute, isOffloaded } from "../../base/computation.js";
+import { NO_STAMP } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -25,12 +26,13 @@ import { holdsDot, type ConflictMode } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
+import type { AskHistory, PastKind, Purge } from "../../wire/history-messages.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placement/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Discarding } from "./held.js";
 import { Pacing } from "./pacing.js";
-import { checkOf, type PastKind, type PastOf } from "./history-request.js";
+import type { Purges } from "./purges.js";
 import type { States } from "./states.js";
 
 export interface OverwrittenOptions {
@@ -39,6 +41,7 @@ export interface OverwrittenOptions {
   readonly states: States;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   readonly deleted: DeletedBuckets;
+  readonly purges: Pick<Purges, "load" | "isEmpty" | "stampOf">;
   readonly placements: Pick<Placements, "actsFor">;
 }
 
@@ -75,6 +78,8 @@ export class OverwrittenValues {
    * the feature is turned off.
    */
   #isOpen = false;
+  /** Whether purged values may still be on disk, after a restart or because the disk has refused their removal. */
+  #mayHavePurged = true;
   readonly #refused: RecordWrite[] = [];
   readonly #scope: Scope;
   readonly #pacing: Pacing;
@@ -95,19 +100,26 @@ export class OverwrittenValues {
     this.#partition = identity.partitions;
   }
 
+  get isEmpty(): boolean {
+    return this.#list.count === 0;
+  }
+
   start(): void {
     this.#scope.start(this.#run());
   }
 
   /** Reads which values are on disk, and from then on removes those that become too old. */
   *#run(): Task {
-    const { storage, environment } = this.#options;
+    const { storage, environment, purges } = this.#options;
+    yield* wait<void>((done) => purges.load(done));
     if (this.#partition > PARTITIONS_MAX) return;
     if (environment.settings.lwwHistoryMs === 0) return storage.apply({ drops: [this.#partition] }, () => {});
     yield* this.#load();
     this.#isOpen = true;
     try {
       for (;;) {
+        if (this.#mayHavePurged && !purges.isEmpty) yield* this.#erase(0n, HASH_MAX);
+        else this.#mayHavePurged = false;
         const areMoreDue = this.#removeOld() >= REMOVE_AT_ONCE;
         yield* this.#pacing.rest(areMoreDue ? 1_000 : REMOVE_EVERY_MS, IDLE);
       }
@@ -215,13 +227,13 @@ export class OverwrittenValues {
    * Reads the unexpired earlier values that this node has saved for a key. If a worker is still searching a write of
    * the key for discarded values, the read waits for it.
    */
-  read(past: PastOf, done: (versions: readonly Sibling[]) => void): void {
+  read(past: AskHistory, done: (versions: readonly Sibling[]) => void): void {
     const search = [...this.#searches].findLast(({ hash }) => hash === past.hash);
     if (search !== undefined) return void search.reads.push(() => this.#readStored(past, done));
     this.#readStored(past, done);
   }
 
-  #readStored(past: PastOf, done: (versions: readonly Sibling[]) => void): void {
+  #readStored(past: AskHistory, done: (versions: readonly Sibling[]) => void): void {
     const { storage, environment } = this.#options;
     const { hash } = past;
     const nowMs = environment.clock.wallMs();
@@ -243,6 +255,7 @@ export class OverwrittenValues {
     // The saved copies of overwritten values take at most half of the disk's free space. Otherwise they could make a
     // full disk refuse a delete, or fill the space that the delete frees.
     if (this.#options.storage.hasRoom?.(record.length + (this.#list.kiB * KIB) / 2) === false) return NOTHING;
+    if (this.#isPurged(id, bodyIn(record))) return NOTHING;
     const hash = storedHash(keyHash);
     const partition = this.#partition;
     const nowMs = this.#options.environment.clock.wallMs();
@@ -277,13 +290,13 @@ export class OverwrittenValues {
    *
    * @throws MalformedError if `value` is damaged so that it cannot be decoded.
    */
-  #versionsIn({ kind, hash, check }: PastOf, value: Uint8Array, nowMs: number): readonly Sibling[] {
+  #versionsIn({ of: kind, hash, check }: AskHistory, value: Uint8Array, nowMs: number): readonly Sibling[] {
     const { environment, states } = this.#options;
     const { primitives, settings } = environment;
     const reader = new Reader(primitives.text, value);
     if (reader.u8() !== TAGS[kind] || reader.u48() < nowMs - settings.lwwHistoryMs) return [];
     const id = reader.blob();
-    if (checkOf(states, id) !== check) return [];
+    if (!equalBytes(historyCheckOf(states, id), check)) return [];
     const record = decodeRecord(primitives, hash, reader.raw(reader.remaining));
     const body = record && this.#options.deleted.remainsOf(id, record.body);
     return body === undefined ? [] : states.live(states.decode(body), nowMs);
@@ -294,18 +307,31 @@ export class OverwrittenValues {
    * that must be tried again.
    */
   removeDeleted(done: (isKept: boolean) => void): void {
-    this.#scope.start(this.#removeDeleted(), done);
+    this.#scope.start(this.#removeUnwanted(0n, HASH_MAX), done);
   }
 
-  *#removeDeleted(): Task<boolean> {
+  /** Removes the saved values that these purges cover. */
+  erase(purges: readonly Purge[]): void {
+    if (purges.some(({ prefix }) => prefix.length > 0)) return void this.#scope.start(this.#erase(0n, HASH_MAX));
+    for (const hash of purges.map((each) => storedHash(each.hash)))
+      if (this.#list.has(hash)) this.#scope.start(this.#erase(hash, hash));
+  }
+
+  *#erase(from: bigint, to: bigint): Task {
+    if (from !== to) this.#mayHavePurged = false;
+    if (!(yield* this.#removeUnwanted(from, to))) this.#mayHavePurged = true;
+  }
+
+  /** Removes the saved values with these hashes that were purged, or deleted with their bucket. */
+  *#removeUnwanted(first: bigint, last: bigint): Task<boolean> {
     const { storage, environment } = this.#options;
     if (this.#partition > PARTITIONS_MAX || environment.settings.lwwHistoryMs === 0) return true;
     if (!this.#isOpen) return false;
     const found: { readonly hash: bigint; readonly slot: number }[] = [];
     const { lastAt } = this.#list;
     const walk = this.#pacing.byHash<StoredRecord>(
-      (from, visit, done) => storage.scan(this.#partition, from, HASH_MAX, visit, done),
-      (stored) => this.#isDeleted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
+      (from, visit, done) => storage.scan(this.#partition, from > first ? from : first, last, visit, done),
+      (stored) => this.#isUnwanted(stored) && found.push({ hash: stored.hash, slot: stored.key[0] ?? 0 }),
     );
     while (yield* walk.next());
     while (found.length > 0) {
@@ -316,20 +342,28 @@ export class OverwrittenValues {
     return true;
   }
 
-  #isDeleted({ hash, value }: StoredRecord): boolean {
-    const { environment, deleted } = this.#options;
+  #isUnwanted({ hash, value }: StoredRecord): boolean {
+    const { environment, deleted, purges } = this.#options;
     try {
       const reader = new Reader(environment.primitives.text, value);
       if (!Object.values(TAGS).includes(reader.u8())) return false;
       reader.u48();
       const id = reader.blob();
-      if (!deleted.isUnswept(id)) return false;
+      if (!deleted.isUnswept(id) && purges.stampOf(id) === NO_STAMP) return false;
       const record = decodeRecord(environment.primitives, storedHash(hash), reader.raw(reader.remaining));
-      return record === undefined || deleted.remainsOf(id, record.body) === undefined;
+      return (
+        record === undefined || this.#isPurged(id, record.body) || deleted.remainsOf(id, record.body) === undefined
+      );
     } catch (error) {
       if (error instanceof MalformedError) return false;
       throw error;
     }
+  }
+
+  #isPurged(id: Uint8Array, body: Uint8Array): boolean {
+    const { purges, states } = this.#options;
+    const upTo = purges.stampOf(id);
+    return upTo !== NO_STAMP && states.decode(body).siblings.some(({ stamp }) => stamp <= upTo);
   }
 
   #removal(hash: bigint, slot: number): RecordWrite {
@@ -395,4 +429,9 @@ function copied(discarding: Discarding): Discarding {
  */
 function storedHash(keyHash: bigint): bigint {
   return joined(low32(keyHash), high32(keyHash));
+}
+
+/** The `check` by which a request for a key's history tells that key from another one with the same hash. */
+export function historyCheckOf({ primitives, secret }: States, id: Uint8Array): Uint8Array {
+  return primitives.keyedHash(secret, id);
 }

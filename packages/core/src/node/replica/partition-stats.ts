@@ -121,6 +121,7 @@ export class PartitionStats {
   constructor(
     readonly primitives: Primitives,
     readonly hidden: ReadonlySet<string> = new Set(),
+    private readonly keepsLastWrite: (bucket: string) => boolean = () => false,
   ) {
     this.#buckets = new BucketNames(primitives);
   }
@@ -263,9 +264,13 @@ export class PartitionStats {
     return [...found];
   }
 
-  /** Whether the bucket's keys with several versions are reported to users as conflicts. */
+  /**
+   * Whether the bucket's keys with several versions are reported to users as conflicts. A bucket that was changed to
+   * last-write-wins may still store such keys, but reads show only their newest version, so nobody could resolve them
+   * (I1758).
+   */
   showsConflicts(bucket: string): boolean {
-    return bucket !== SYSTEM_BUCKET && !this.hidden.has(bucket);
+    return bucket !== SYSTEM_BUCKET && !this.hidden.has(bucket) && !this.keepsLastWrite(bucket);
   }
 
   /**

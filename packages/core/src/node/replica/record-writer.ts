@@ -32,6 +32,7 @@ import { LeavingReceipts } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
 import { hasSameFlags, recordOf, type Change, type Held, type Removal, type Replacement } from "./held.js";
+import type { Purges } from "./purges.js";
 import type { RecentStates } from "./recent-states.js";
 import type { EnteredRecord, EntriesToKeep } from "./entries-to-keep.js";
 import { ONE_VALUE, type States } from "./states.js";
@@ -48,9 +49,10 @@ export interface RecordWriterOptions {
   readonly stats: PartitionStats;
   readonly tags: BucketTags;
   readonly entries: EntriesToKeep;
-  readonly feedNumbers: Pick<FeedNumbers, "next" | "gaveUp">;
+  readonly feedNumbers: Pick<FeedNumbers, "of" | "gaveUp">;
   readonly trees: TreesToKeep;
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing" | "keepDiscarded">;
+  readonly purges: Pick<Purges, "seeState">;
   /** Called before a state of this partition is stored. */
   readonly onWrite: (partition: number) => void;
   /**
@@ -119,7 +121,8 @@ export class RecordWriter {
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
     const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);
-    const record = { body, digest, incomplete: false, lifetime, number: this.#numberOf(key, old, body, digest) };
+    const number = this.#options.feedNumbers.of(key, old, body, digest);
+    const record = { body, digest, incomplete: false, lifetime, number };
     const entries = this.#options.entries.changes(key, old, record, isAlike);
     const kept = before === "absent" ? NO_RECORDS : overwritten.keep(key, before);
     const receipts = this.#leaving.ofPlain(key, replacement.receipts);
@@ -147,13 +150,14 @@ export class RecordWriter {
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
     const old = bodyBefore && enteredOf(before as Uint8Array, bodyBefore);
     const unlisted = old?.unlisted === true && isSameDelete(old.body, body);
-    const entries = this.#options.entries.changes(key, old, { body, unlisted }, isAlike);
+    const number = this.#options.feedNumbers.of(key, old, body, digest);
+    const entries = this.#options.entries.changes(key, old, { body, unlisted, number }, isAlike);
     const receipts = this.#leaving.ofRegister(key, bodyBefore, body);
     stats.changed(key, summaryBefore, summary);
     trees.changed(key.partition, key.hash, old?.digest ?? NO_DIGEST, digest);
     this.#apply(
       key,
-      { body, digest, incomplete: false, lifetime: undefined, voted: true, unlisted },
+      { body, digest, incomplete: false, lifetime: undefined, voted: true, unlisted, number },
       summary,
       entries,
       NO_RECORDS,
@@ -172,7 +176,7 @@ export class RecordWriter {
     const sameBody = before !== undefined && before.body === change.body;
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
-    const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
+    const number = this.#options.feedNumbers.of(key, before, change.body, digest, change.renumbered);
     if (sameBody && hasSameFlags(before, change) && number === before.number) {
       // The record is unchanged, so it is not written again. But its earlier write may not be on disk yet. Batches
       // become durable in order, so `done` waits for that fsync by waiting for the batch below.
@@ -250,16 +254,6 @@ export class RecordWriter {
     });
   }
 
-  /**
-   * Returns the record's sequence number in this node's change feed. An unchanged state keeps its number. With a new
-   * number it would be offered to linked sites again, and two sites would send it back and forth forever.
-   */
-  #numberOf(key: KeyId, before: EnteredRecord | undefined, body: Uint8Array, digest: bigint): bigint | undefined {
-    const isSame = before?.number !== undefined && before.digest === digest;
-    if (isSame) return before.number;
-    return this.#options.feedNumbers.next(key.id, digest, body.length);
-  }
-
   #apply(
     key: KeyId,
     record: LocalRecord,
@@ -271,7 +265,7 @@ export class RecordWriter {
     done: (status: StoredStatus) => void,
     ofBatch?: Reserve,
   ): void {
-    const { storage, tags } = this.#options;
+    const { storage, tags, purges } = this.#options;
     const { partition, hash, id } = key;
     this.#options.onWrite(partition);
     if (record.unlisted !== true && isTombstone(record.body)) this.onTombstone();
@@ -295,6 +289,8 @@ export class RecordWriter {
         done(error ?? "durable");
       },
     );
+    // This comes last, so that a purge also erases what its own batch has added to the history.
+    if (summary.valued === 0 || summary.mayConflict) purges.seeState(key, record.body);
   }
 
   #applied(key: KeyId, error: StorageError | undefined): void {

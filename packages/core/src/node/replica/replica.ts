@@ -10,6 +10,7 @@ import { equalBytes } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { Term } from "../../consensus/ballot.js";
 import { ballotIn, isRegisterBody, laterOf } from "../../consensus/register.js";
+import type { FeedCause } from "../../links/feed.js";
 import type { MetaWrite, ReadOutcome, RecordKey, Scanned, StoredRecord } from "../../ports/storage.js";
 import { decodeRecord, isPlainRecord, type LifetimeMark, type LocalRecord } from "../../replication/record.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -180,6 +181,19 @@ export class Replica {
     );
   }
 
+  /**
+   * Writes the key's record again without changing its state, so that it gets a number in the change feed: for `cause`,
+   * or without one only if it has none yet. `done` gets false if the disk has refused that.
+   */
+  renumber(key: KeyId, cause: FeedCause | undefined, done: (isKept: boolean) => void): void {
+    const decide = (held: Held): Decided => {
+      const record = recordOf(held);
+      if (record === undefined) done(true);
+      return record && cause ? { ...record, renumbered: cause } : record;
+    };
+    this.modify(key, decide, (status) => done(status === "durable"));
+  }
+
   #inTurn(key: KeyId, turn: Turn): void {
     const waiting = this.#busy.get(key.hash);
     if (waiting !== undefined) {
@@ -232,7 +246,7 @@ export class Replica {
         const facts = isOfRegister ? this.#options.raiseWith(key.partition, ballotIn(merged.body)) : meta(merged.body);
         const before = recordOf(held)?.body;
         kept = { body: merged.body, changed: before !== merged.body };
-        if (link && !kept.changed && this.#isMissed(merged.body, arrived)) return { ...merged, isOfferedAgain: true };
+        if (link && !kept.changed && this.#isMissed(merged.body, arrived)) return { ...merged, renumbered: "change" };
         const isGrown = before !== undefined && kept.changed && merged.body !== arrived.body;
         if (facts !== undefined && (!isGrown || link?.mayGrow(before, merged.body) !== false)) {
           const { body, state, outranked, incomplete, lifetime, reaped, voted } = merged;

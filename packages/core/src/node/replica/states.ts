@@ -307,16 +307,6 @@ export class States {
     };
   }
 
-  /** Returns the state without the two optional fields of its versions: the change record (`changes`) and `touch`. */
-  withoutExtensions(body: Uint8Array): Uint8Array {
-    if (body[0] !== stateLayout.FORMAT.EXTENDED) return body;
-    const { siblings, vector } = this.decode(body);
-    return this.encode({
-      siblings: siblings.map((each) => ({ ...each, changes: undefined, touch: undefined })),
-      vector,
-    });
-  }
-
   /**
    * Returns the signed causal context that a client gets for a read of this state. `expired` is the number of expired
    * versions that the read has left out.

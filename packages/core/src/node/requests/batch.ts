@@ -7,7 +7,7 @@ import { ok } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { ClientPuts, ClientPutsSaid, PutEntry, PutReceipt, PutResult } from "../../wire/client-messages.js";
 import type { PutCommand, PutDone } from "../../wire/messages.js";
-import { operationTagOf } from "../../wire/operation-tag.js";
+import { operationTagOf } from "../api/operation-tag.js";
 import type { Reply } from "../api/api.js";
 import { Request } from "../api/request.js";
 import type { BatchParts } from "./collaborators.js";

@@ -16,6 +16,7 @@ import type { KnownBuckets } from "../plans/known-buckets.js";
 import type { ReadParts, ForwardingParts } from "../quorums/collaborators.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
+import type { Purges } from "../replica/purges.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Deadlines } from "../rpc/deadlines.js";
@@ -32,6 +33,7 @@ export interface BatchParts extends Pick<Environment, "clock" | "primitives"> {
 export interface RegisterParts extends Pick<Environment, "settings" | "clock" | "primitives" | "rng"> {
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly states: Pick<States, "encode">;
+  readonly buckets: Pick<Buckets, "configOf">;
   readonly registers: Registers;
 }
 
@@ -74,4 +76,5 @@ export interface ServiceParts extends ConflictParts, Pick<Environment, "settings
   readonly journalCopies: JournalCopies;
   readonly hints: Hints;
   readonly overwritten: Pick<OverwrittenValues, "read">;
+  readonly purges: Pick<Purges, "pageAfter">;
 }

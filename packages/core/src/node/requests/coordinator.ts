@@ -12,7 +12,7 @@ import { decodeRegister } from "../../consensus/register.js";
 import { IdempotencyMemory, USE_BYTES } from "../../replication/idempotency-memory.js";
 import type { ClientPuts, ClientPutsSaid } from "../../wire/client-messages.js";
 import type { GetCommand, Got, PutCommand, PutDone } from "../../wire/messages.js";
-import type { Reply } from "../api/api.js";
+import type { Reply, BucketConfig } from "../api/api.js";
 import type { VersionsRead } from "../api/functions.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
@@ -39,9 +39,14 @@ import { Permits } from "../updates/functions/permits.js";
 import { readQuorumOrOne } from "../updates/functions/quorum-or-one.js";
 import { Rounds } from "../updates/functions/rounds.js";
 import type { RegisterPlan, WritePlan } from "../plans/plans.js";
+import { ReadersStates } from "./readers-states.js";
 import { RegisterRequests } from "./register-requests.js";
 import { planWrite } from "../plans/write-plan.js";
 import { Writes } from "../writes/put.js";
+import { checkEdit, checkPut } from "../plans/demands.js";
+import { MERGED_VALUE, type Written } from "../../merging/write/value-check.js";
+import { compute } from "../../base/computation.js";
+import { followsRead } from "../../versions/context-token.js";
 
 const NOTHING = new Uint8Array();
 
@@ -58,10 +63,12 @@ export class Coordinator {
   readonly #registers: RegisterRequests;
   readonly #turns: DocumentTurns;
   readonly #memory: IdempotencyMemory;
+  readonly #forReaders: ReadersStates;
 
   constructor(readonly node: CoordinatorParts) {
     const usesMax = node.reading.settings.idempotencyBytesMax / USE_BYTES;
     this.#memory = new IdempotencyMemory(limits.operationMemoryMs, usesMax);
+    this.#forReaders = new ReadersStates(node.states);
     this.#forwarding = new Forwarding(node.forwarding);
     this.#registers = new RegisterRequests(node.consistent);
     this.#turns = new DocumentTurns(node.clock, node.primitives);
@@ -181,11 +188,41 @@ export class Coordinator {
     const planned = this.#plan(command);
     if (!planned.ok) return done(planned.failure.reason === "needs-versions" ? unconfirmed(planned) : planned);
     const plan = planned.value;
+    const bucket = this.node.buckets.configOf(key.id);
+    const written = uncheckedValueOf(request, command, plan);
+    const checked = written && checkPut(this.node.primitives, bucket, written);
+    if (written === undefined || checked?.ok !== false) return this.#start(request, command, plan, done);
+    // A put that follows no read has found no violation that it could keep.
+    if (!followsRead(command) && typeof command.ifMatch !== "object") return done(checked);
+    checkEdit(
+      this.node.primitives,
+      bucket,
+      written,
+      (found) => this.#readValues(request, bucket, found),
+      (again) => (again.ok ? this.#start(request, command, plan, done) : done(again)),
+    );
+  }
+
+  /** Reads the key's values, and their merge. */
+  #readValues(request: Request, { merge = {} }: BucketConfig, done: Reply<readonly (Written | undefined)[]>): void {
+    const { states, primitives } = this.node;
+    this.get(request, { kind: "get", id: request.key.id, r: undefined, sloppy: true, local: false, hops: 0 }, (got) => {
+      if (!got.ok) return done(got);
+      const { siblings } = got.value.body.length === 0 ? EMPTY_STATE : states.decode(got.value.body);
+      if (siblings.length < 2) return done(ok(siblings));
+      compute(primitives, MERGED_VALUE, { versions: siblings, rules: merge }, (merged) =>
+        done(merged.ok ? ok([merged.value, ...siblings]) : merged),
+      );
+    });
+  }
+
+  #start(request: Request, command: PutCommand, plan: WritePlan, done: Reply<PutDone>): void {
+    const { key } = request;
     if (plan.kind === "register") return this.#registers.put(request, plan, done);
     const context = this.node.states.openContext(key, plan.kind === "document" ? plan.context : command.context);
     if (context === undefined) {
       const detail =
-        "the context is malformed, was changed, or belongs to another key; send the context of this key's last read or write unchanged";
+        "the context is malformed, was changed, or belongs to another key; send the context of this key's last read or write unchanged, with a client as new as the one that has read it";
       return done(fail("bad-context", detail));
     }
     if (this.#forwarding.isHere(request, command)) return this.#write(request, plan, context, done);
@@ -313,9 +350,13 @@ export class Coordinator {
     let merging = this.node.releases.addedTo(this.node.buckets.mergingOf(key.id));
     if (held === undefined)
       return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks, merging };
-    const { body } = held;
+    const { body, digest } = held;
+    const keepsValues = this.node.buckets.configOf(key.id).changes === "values";
     const plain = states.sealPlain(key, held, clock);
-    if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks, merging };
+    if (plain !== undefined) {
+      const given = this.#forReaders.of(body, digest, keepsValues);
+      return { kind: "got", body: given, context: plain, needed, received, fallbacks, merging };
+    }
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
     const nowMs = clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
@@ -324,7 +365,7 @@ export class Coordinator {
       merging = this.node.siteNames.addedTo(merging, this.node.buckets.nameOf(key.id), shown.state);
     return {
       kind: "got",
-      body: shown.body,
+      body: this.#forReaders.of(shown.body, shown.body === body ? digest : undefined, keepsValues),
       context,
       needed,
       received,
@@ -349,9 +390,7 @@ export class Coordinator {
     // a bucket's deletion, its idempotency keys may be used again. So each key is remembered together with the time of
     // the bucket's last deletion, and a use from before the deletion does not match (I1145).
     const id = `${operation.id.join(".")} ${this.node.buckets.recentDeletionOf(command.id)}`;
-    const { check, alias } = operation;
-    const nowMs = this.node.clock.monotonicMs();
-    const end = this.#memory.use(id, check, nowMs) ?? (alias && this.#memory.use(id, alias.check, nowMs));
+    const end = this.#memory.use(id, operation.check, this.node.clock.monotonicMs());
     if (end !== undefined) {
       return (outcome) => {
         end(outcome.ok || outcome.failure.effect === "unknown");
@@ -368,4 +407,16 @@ export class Coordinator {
     const { buckets, settings } = this.node;
     return planWrite(command, buckets.configOf(command.id), settings.valueBytesMax);
   }
+}
+
+/**
+ * The value of a put, if this node must check it against its bucket's demands. The node that a client asks does that.
+ * Documents and patches are checked where their result is computed.
+ */
+function uncheckedValueOf({ via }: Request, command: PutCommand, plan: WritePlan): Written | undefined {
+  const { value, contentType, isRestored } = command;
+  const isWhole = plan.kind === "put" || (plan.kind === "register" && plan.change === "set");
+  return value !== undefined && isWhole && via !== "node" && via !== "member" && isRestored !== true
+    ? { value, contentType }
+    : undefined;
 }

@@ -45,8 +45,6 @@ interface Confirmed {
  */
 const CHANGING: ReadonlySet<Message["kind"]> = new Set([
   "put",
-  "aliased-put",
-  "limited-put",
   "client-puts",
   "transact",
   "run-function",
@@ -89,7 +87,7 @@ export class LateFrames {
       return { kind: "failed", failure };
     }
     if (kind !== "client-set-bucket" && kind !== "client-delete-bucket") return undefined;
-    return sendsAgain(link) && this.#confirmed.get(link.hangup)?.atMs === undefined
+    return link.hello.role === "client" && this.#confirmed.get(link.hangup)?.atMs === undefined
       ? this.#sendAgain(Math.ceil(this.options.clock.monotonicMs()))
       : undefined;
   }
@@ -104,7 +102,7 @@ export class LateFrames {
    */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
-    if (buckets.deletionsHeard === 0 || !sendsAgain(link)) return undefined;
+    if (buckets.deletionsHeard === 0 || link.hello.role !== "client") return undefined;
     const heard = this.#confirmed.get(link.hangup)?.deletionsHeard ?? 0;
     const isStale =
       message.kind === "put"
@@ -135,7 +133,7 @@ export class LateFrames {
    * The request may have been delayed in the network, so a timeout that counts from its arrival could end after the
    * client has given up. Therefore this node has first responded `send-again`, and the client has repeated the request.
    * The repetition cannot have been sent before that response, so a timeout that counts from the response ends no later
-   * than the client's. Only for an older client, which does not get `send-again`, does it count from the arrival.
+   * than the client's.
    */
   requesterOf({ hangup }: Link, timeoutMs: number): Requester {
     const arrivedAtMs = this.options.clock.monotonicMs();
@@ -148,13 +146,4 @@ export class LateFrames {
   #sendAgain(atMs: number): Message {
     return { kind: "send-again", atMs, deletionsHeard: this.options.buckets.deletionsHeard };
   }
-}
-
-/**
- * Whether the connection is from a client that understands the response `send-again`, which asks it to repeat a
- * request. Clients before release 0.5 would close the connection on getting it. In a client's greeting, the field
- * `process` has its protocol version.
- */
-function sendsAgain({ hello }: Link): boolean {
-  return hello.role === "client" && hello.process >= 5;
 }

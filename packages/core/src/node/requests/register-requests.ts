@@ -9,7 +9,7 @@ import { limits } from "../../base/limits.js";
 import { quorumProblem } from "../../base/quorum-arg.js";
 import { compareBallots } from "../../consensus/ballot.js";
 import type { Condition, Versions } from "../../consensus/conditions.js";
-import { expiryInResult, PATCH, TOUCH, WRITE } from "../../consensus/functions.js";
+import { expiryInResult, PATCH, TOUCH, WRITE, CHECKED_PATCH } from "../../consensus/functions.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import type { Operation, Seen } from "../../consensus/operation.js";
 import { DRAWN_BY_NODE, type OperationName } from "../../consensus/receipts.js";
@@ -17,13 +17,14 @@ import { decodeRegister, hasExpired, NO_REGISTER, type Value } from "../../conse
 import { asKeyState } from "../../consensus/shown.js";
 import { CHECK_PATCH } from "../../merging/write/patching.js";
 import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
-import type { Reply } from "../api/api.js";
+import type { Reply, BucketConfig } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
 import { agreedExpiry } from "../plans/clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
 import { KeyLines } from "../updates/key-lines.js";
 import type { RegisterPlan } from "../plans/plans.js";
+import { demandsOf } from "../plans/demands.js";
 
 const NOTHING = new Uint8Array();
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };
@@ -67,7 +68,7 @@ export class RegisterRequests {
   put(request: Request, plan: RegisterPlan, reply: Reply<PutDone>): void {
     const expiry = this.#expiryOf(request, plan);
     if (!expiry.ok) return reply(expiry);
-    const operation = this.#operationOf(plan, expiry.value);
+    const operation = this.#operationOf(plan, expiry.value, this.node.buckets.configOf(request.key.id));
     const { operation: tag, change } = plan;
     const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
     const pending = this.node.registers.pending(request.key, operation, ageMs, request.deadlineAtMs);
@@ -84,8 +85,7 @@ export class RegisterRequests {
       this.#lines.written(request.key.hash, (got) => isMadeFrom(plan, got));
     };
     if (typeof change === "string") return runPastIntents(this.node.registers, pending, end);
-    // The patch is validated before it is sent to the proposer, because a proposer of release 0.2 would take an invalid
-    // patch for a damaged message.
+    // The patch is validated here, so that an invalid one costs the proposer no round.
     const { patch } = change;
     let cancelTimer: (() => void) | undefined;
     const giveUp = compute(this.node.primitives, CHECK_PATCH, { patch }, (checked) => {
@@ -119,7 +119,7 @@ export class RegisterRequests {
     return agreedExpiry(clock.wallMs(), membership.clockDoubt, ttlSeconds, majorityFor(request));
   }
 
-  #operationOf(plan: RegisterPlan, expiresAtMs: number | undefined): Operation {
+  #operationOf(plan: RegisterPlan, expiresAtMs: number | undefined, bucket: BucketConfig): Operation {
     const { value: bytes, contentType, writer, change } = plan;
     const name = this.#nameOf(plan);
     const condition = this.#conditionOf(plan);
@@ -128,7 +128,9 @@ export class RegisterRequests {
       return { function: change === "touch" ? TOUCH : WRITE, argument: { condition, value }, name };
     const { patch, keepsExpiry } = change;
     const valueBytesMax = Math.min(this.node.settings.valueBytesMax, patch.resultBytesMax ?? Infinity);
-    return { function: PATCH, argument: { condition, value, patch, keepsExpiry, valueBytesMax }, name };
+    const argument = { condition, value, patch, keepsExpiry, valueBytesMax };
+    if (bucket.schema === undefined) return { function: PATCH, argument, name };
+    return { function: CHECKED_PATCH, argument: { ...argument, demands: demandsOf(bucket) }, name };
   }
 
   /**
@@ -138,9 +140,8 @@ export class RegisterRequests {
   #nameOf({ operation: tag, ifAbsent }: RegisterPlan): OperationName {
     const { primitives, rng } = this.node;
     // `tag.check` is the client's checksum of the write, which detects an idempotency key that is reused for a
-    // different write. That checksum leaves out the condition `ifAbsent`, because it must stay the same as in release
-    // 0.1. So the condition is added to the checksum here, to make a conditional write differ from an unconditional
-    // one.
+    // different write. That checksum leaves out the condition `ifAbsent`, so the condition is added here, to make a
+    // conditional write differ from an unconditional one.
     if (tag !== undefined) return { id: primitives.hash64(tag.id), check: (low32(tag.check) ^ Number(ifAbsent)) >>> 0 };
     return { id: joined(rng.float() * 2 ** 32, rng.float() * 2 ** 32), check: DRAWN_BY_NODE };
   }

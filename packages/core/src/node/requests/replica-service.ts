@@ -11,13 +11,12 @@ import { ConflictVerdicts } from "../conflicts/conflict-verdicts.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
-import { historyAskedBy } from "../replica/history-request.js";
 
 type Answer = (message: Message) => void;
 
 /** Requests that concern a replica's own data. */
 export type ReplicaRequest = MessageOf<
-  "fetch" | "digest" | "store" | "inventory" | "conflicts" | "store-hint" | "peek" | "settle"
+  "fetch" | "digest" | "store" | "inventory" | "conflicts" | "store-hint" | "peek" | "history" | "ask-purges" | "settle"
 >;
 
 export class ReplicaService {
@@ -49,6 +48,10 @@ export class ReplicaService {
       case "peek":
       case "settle":
         return this.#peek(request.id, answer);
+      case "history":
+        return this.#history(request, answer);
+      case "ask-purges":
+        return answer(this.node.purges.pageAfter(request));
     }
   }
 
@@ -89,12 +92,12 @@ export class ReplicaService {
   }
 
   #peek(id: Uint8Array, answer: Answer): void {
-    const { overwritten, replica, states } = this.node;
-    const past = historyAskedBy(states, id);
-    if (past === undefined) {
-      return replica.read(this.node.placements.keyOf(id), (held) => answer(this.#fetched(id, held)));
-    }
-    overwritten.read(past, (versions) => {
+    this.node.replica.read(this.node.placements.keyOf(id), (held) => answer(this.#fetched(id, held)));
+  }
+
+  #history(request: MessageOf<"history">, answer: Answer): void {
+    const { overwritten, states } = this.node;
+    overwritten.read(request, (versions) => {
       if (versions.length === 0) return answer({ kind: "fetched", status: "absent", body: undefined });
       answer({ kind: "fetched", status: "state", body: states.encode(stateOfPast(versions)) });
     });

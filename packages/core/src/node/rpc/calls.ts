@@ -41,9 +41,9 @@ interface Pending {
  * timed, because they may take long.
  */
 const TIMED: ReadonlySet<Message["kind"]> = new Set([
-  ...(["get", "put", "aliased-put", "limited-put", "run-function", "propose"] as const),
+  ...(["get", "put", "run-function", "propose"] as const),
   ...(["digests", "digest", "fetch", "stores", "store", "prepare", "surveys", "accepts"] as const),
-  ...(["range", "names", "items", "candidates", "list"] as const),
+  ...(["range", "names", "items", "candidates"] as const),
 ]);
 
 export class Calls {

@@ -3,7 +3,7 @@
  * APIs consult (decision 93). The accounts are only in memory, and are neither stored nor gossiped.
  */
 import { refusalText, type Caller } from "../../access/rights.js";
-import { CLIENT_GONE, fail, ok, USER_SHARE, type Outcome } from "../../base/failure.js";
+import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { Hangup } from "../../ports/hangup.js";
 import { ThrottledLog } from "../../ports/log.js";
@@ -263,6 +263,9 @@ export class UserShares implements Shares {
   #refusal(user: Caller, share: Share, why: string): Outcome<never> {
     this.#refused[share]++;
     this.#log.write("warn", "a user's share is used up", { by: user.name, share });
-    return fail("overloaded", USER_SHARE + why, "none", { reason: "user-share", retryAfterMs: RETRY_AFTER_MS });
+    return fail("overloaded", `this user's share of the node is used up: ${why}`, "none", {
+      reason: "user-share",
+      retryAfterMs: RETRY_AFTER_MS,
+    });
   }
 }

@@ -16,15 +16,8 @@ import { encodeIdentity, joiningMetaName, type Identity } from "../api/identity.
 import { AssignmentTable } from "../membership/placement/assignment-table.js";
 import { wallMsOf } from "../membership/clock/cluster-clock.js";
 import { decodeSnapshots, FactStore } from "../membership/facts/fact-store.js";
-import {
-  allProtocol3Key,
-  encodeMemberFact,
-  factProblem,
-  memberPrefix,
-  upgradedKey,
-  YES,
-} from "../membership/facts/facts.js";
-import { oldClusterRefusal } from "../membership/members/old-members.js";
+import { allProtocol3Key, encodeMemberFact, factProblem, memberPrefix, YES } from "../membership/facts/facts.js";
+import { oldClusterRefusal } from "../membership/members/too-old.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import type { OwnCredentials } from "./own-credentials.js";
 import { StartFailure } from "./start-failure.js";
@@ -63,10 +56,7 @@ export function asFounder(
   const value = encodeMemberFact(primitives, event);
   const problem = factProblem(primitives, key, value);
   if (problem !== undefined) return new StartFailure("config", problem);
-  const facts = [
-    FactStore.ownMeta(primitives, key, value),
-    ...[upgradedKey, allProtocol3Key].map((name) => FactStore.ownMeta(primitives, name, YES)),
-  ];
+  const facts = [FactStore.ownMeta(primitives, key, value), FactStore.ownMeta(primitives, allProtocol3Key, YES)];
   const all = new Set(Array.from({ length: partitions }, (_, partition) => partition));
   const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: STABLE };
   const owners = AssignmentTable.firstMeta(

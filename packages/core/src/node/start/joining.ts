@@ -7,7 +7,7 @@ import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import { WEIGHT_DEFAULT } from "../../ring/membership-log.js";
-import { PROTOCOL_VERSION } from "../../wire/frame.js";
+import { PROTOCOL_VERSION } from "../../wire/protocol.js";
 import type { Message, Waiting, Welcome } from "../../wire/messages.js";
 import type { RefusalKind } from "../../wire/refusal.js";
 import type { NodeSettings } from "../api/settings.js";

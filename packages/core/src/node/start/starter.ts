@@ -9,9 +9,10 @@ import { Faults } from "../../ports/faults.js";
 import { heldBack } from "../../ports/no-network.js";
 import type { Address, Link, NetworkHandler } from "../../ports/network.js";
 import type { Losses } from "../../ports/storage.js";
-import { MEMBERS_PROTOCOL, NO_CLUSTER } from "../../wire/frame.js";
+import { NO_CLUSTER } from "../../wire/frame.js";
 import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Envelope, Hello, Proof, Message } from "../../wire/messages.js";
+import { PROTOCOL_VERSION } from "../../wire/protocol.js";
 import type { RefusalKind } from "../../wire/refusal.js";
 import { Access } from "../access/access.js";
 import {
@@ -25,7 +26,6 @@ import {
   joiningMetaName,
   type Identity,
 } from "../api/identity.js";
-import { MARKS_PROTOCOL } from "../boot/copy-gate.js";
 import { Node } from "../node.js";
 import { bootMetaName } from "../replica/actors.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
@@ -79,8 +79,12 @@ export class Starter implements NetworkHandler {
    * peer to which it is responding.
    */
   hello(to?: Address | Hello): Hello {
-    const protocol = typeof to === "object" && to.role !== "member" ? undefined : MEMBERS_PROTOCOL;
-    const who = { kind: "hello", name: this.#options.name, process: this.#process, protocol } as const;
+    const who = {
+      kind: "hello",
+      name: this.#options.name,
+      process: this.#process,
+      protocol: PROTOCOL_VERSION,
+    } as const;
     if (this.#identity === undefined) {
       const credential = typeof to === "string" ? this.#credentials.joinToken : undefined;
       return { ...who, role: "joiner", instance: this.#joining?.instance ?? 0, ...(credential && { credential }) };
@@ -101,7 +105,7 @@ export class Starter implements NetworkHandler {
   #withMarks(greeting: Hello, to: Address | Hello): Hello {
     const gate = this.#node?.copyGate;
     const marks = typeof to === "string" ? gate?.marksFor(to) : gate?.answerTo(to);
-    return marks === undefined ? greeting : { ...greeting, protocol: MARKS_PROTOCOL, marks };
+    return marks === undefined ? greeting : { ...greeting, marks };
   }
 
   sought(hello: Hello): string | undefined {
@@ -112,7 +116,7 @@ export class Starter implements NetworkHandler {
     // A connecting member is normally sent a *challenge*, to which it must respond with a proof that it has the
     // members' shared key. Send none to a member whose release is too old for this cluster. It could not decode the
     // challenge, and so would never read the reason why its connection is then refused.
-    if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
+    if (this.#node?.oldPeerRefusal(hello) !== undefined) return undefined;
     const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
     // `answer` is this node's handshake, with a challenge by which the peer must prove that it is a member. Add to it
     // the last start and the ticks that this node knows of the peer. From those, the peer can tell whether this node
@@ -152,7 +156,7 @@ export class Starter implements NetworkHandler {
     if (hello.role !== "client" && this.#options.storage.isStartUnrecorded) return STILL_STARTING;
     if (this.#node !== undefined)
       return (
-        this.#node.oldMemberRefusal(hello) ??
+        this.#node.oldPeerRefusal(hello) ??
         this.#node.whyAside() ??
         this.#access?.refusalOf(hello, certified, own, remote) ??
         this.#node.admit(hello) ??

@@ -12,14 +12,12 @@ import type { RegisterFunction, Seen } from "../../consensus/operation.js";
 import { CREATE_PAGE, decodeAnchor, decodePage, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
 import type { Anchor, StreamChange, Page } from "../../consensus/streams/shard.js";
 import type { Reply } from "../api/api.js";
-import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
 
 export interface PagesParts {
   readonly environment: Environment;
   readonly registers: Pick<RegisterAccess, "read" | "run">;
-  readonly backupPauses: BackupPauses;
 }
 
 /**
@@ -51,18 +49,9 @@ export class ShardPages {
     this.parts.registers.read(this.#idOf(number), this.#deadlineAtMs, (read) => done(this.#decoded(read, decodePage)));
   }
 
-  /**
-   * Writes a page unless it exists. `done` gets the page that was already there, if any. The write waits while a backup
-   * pauses this node: otherwise one member's snapshot could have this page while another's lacks the page before it
-   * (I487).
-   */
+  /** Writes a page unless it exists. `done` gets the page that was already there, if any. */
   create(number: number, entries: readonly StreamChange[], done: Reply<Page | undefined>): void {
-    this.parts.backupPauses.run((ended) =>
-      this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => {
-        ended();
-        done(this.#decoded(seen, decodePage));
-      }),
-    );
+    this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => done(this.#decoded(seen, decodePage)));
   }
 
   /**

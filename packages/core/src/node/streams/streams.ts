@@ -12,7 +12,6 @@ import type { Message } from "../../wire/messages.js";
 import type { Append } from "../../wire/stream-messages.js";
 import type { Reply } from "../api/api.js";
 import type { RecorderOf, StreamAccess, StreamPosition, StreamQuery, StreamRead } from "../api/streams.js";
-import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { Outboxes } from "../consensus/api.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
@@ -27,7 +26,6 @@ import { readShard, seekInShard } from "./shard-reader.js";
 export interface StreamsOptions {
   readonly environment: Environment;
   readonly scope: Scope;
-  readonly backupPauses: BackupPauses;
   readonly deadlines: Deadlines;
   readonly peers: Peers;
   readonly placements: Pick<Placements, "keyOf">;

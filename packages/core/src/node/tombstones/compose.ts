@@ -9,11 +9,20 @@ import { QuiescenceService, type QuiescenceServiceOptions } from "./quiescence-s
 import { Quiescence } from "./quiescence.js";
 import { ReapService } from "./reap-service.js";
 import { ReapTime } from "./reap-time.js";
+import { SubscriptionProgress, type ProgressOptions } from "./subscription-progress.js";
 import { Reaper, type ReaperOptions } from "./reaper.js";
 
-type Needed = ReaperOptions & NotesOptions & NoteReviewOptions & QuiescenceServiceOptions & BucketSweeperOptions;
+type Needed = ReaperOptions &
+  NotesOptions &
+  NoteReviewOptions &
+  QuiescenceServiceOptions &
+  BucketSweeperOptions &
+  ProgressOptions;
 
-export interface TombstonesOptions extends Omit<Needed, "notes" | "linkHolds" | "time" | "service" | "quiescence"> {
+export interface TombstonesOptions extends Omit<
+  Needed,
+  "notes" | "linkHolds" | "progress" | "time" | "service" | "quiescence"
+> {
   readonly jobs: Jobs;
   readonly linkFacts: LinkFacts;
 }
@@ -21,6 +30,7 @@ export interface TombstonesOptions extends Omit<Needed, "notes" | "linkHolds" | 
 export interface Tombstones {
   readonly notes: Notes;
   readonly linkHolds: LinkHolds;
+  readonly progress: SubscriptionProgress;
   readonly time: ReapTime;
   /** Responds to the requests of other members' reapers. */
   readonly service: ReapService;
@@ -35,7 +45,8 @@ export function composeTombstones(options: TombstonesOptions): Tombstones {
   const notes = new Notes(options, jobs.scope("notes on copies"));
   const linkHolds = new LinkHolds(environment, storage, options.linkFacts);
   const time = new ReapTime({ primitives, clock, storage, log, wasTold: () => membership.wasTimeTold });
-  const parts = { ...options, notes, linkHolds, time };
+  const progress = new SubscriptionProgress(options);
+  const parts = { ...options, notes, linkHolds, progress, time };
   const quiescenceService = new QuiescenceService(parts, jobs.scope("tombstone removal"));
   const quiescence = new Quiescence({ ...parts, service: quiescenceService });
   const review = new NoteReview({ ...parts, quiescence });
@@ -47,5 +58,5 @@ export function composeTombstones(options: TombstonesOptions): Tombstones {
     jobs.add("notes on copies", review.run());
     jobs.add("tombstone removal", reaper.run());
   };
-  return { notes, linkHolds, time, service, reaper, bucketSweeper, start };
+  return { notes, linkHolds, progress, time, service, reaper, bucketSweeper, start };
 }

@@ -28,6 +28,7 @@ import { emptiableUntilMs } from "./emptying.js";
 import { HeldRecords } from "./held-records.js";
 import type { LinkHolds } from "./link-holds.js";
 import type { ReapTime } from "./reap-time.js";
+import type { SubscriptionProgress } from "./subscription-progress.js";
 
 export interface FoundDead {
   /** By partition, the tombstones and expired records that may be removed now, as far as this node can tell. */
@@ -60,6 +61,7 @@ export interface DueRecordsOptions {
   readonly budget: Budget;
   readonly time: ReapTime;
   readonly linkHolds: LinkHolds;
+  readonly progress: SubscriptionProgress;
   readonly entryCheck: EntryCheck;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called for each register whose value has expired. Such a register must be deleted before it can be reaped. */
@@ -98,7 +100,7 @@ export class DueRecords {
   constructor(options: DueRecordsOptions) {
     this.#options = options;
     this.#pacing = new Pacing(options.environment.clock, PACE);
-    this.held = new HeldRecords(options.environment, options.linkHolds);
+    this.held = new HeldRecords(options.environment, options.linkHolds, options.progress);
   }
 
   get isInPass(): boolean {
@@ -138,7 +140,7 @@ export class DueRecords {
    *
    * A bucket's entries for tombstones and expired values are in several lists (*lanes*), each sorted by time. After an
    * entry whose time has not come, the rest of its lane is skipped, since it is later still. The rest is also skipped
-   * while links to other sites keep the bucket's records from being removed.
+   * while links or subscriptions keep the bucket's records from being removed.
    */
   #skipAfter(entry: Uint8Array): Uint8Array | undefined {
     const { lane, atMs } = dueIn(entry);
@@ -173,7 +175,7 @@ export class DueRecords {
       if (isDead && sinceMs < (found.notYet?.sinceMs ?? Infinity))
         found.notYet = { id: idInDue(entry), sinceMs, dueMs };
       return false;
-    } else if (!linkHolds.links.isEmpty && this.held.isHeld(idInDue(entry), sinceMs, dueMs)) return false;
+    } else if (this.held.isHeld(entry, sinceMs, dueMs)) return false;
     const quota = quotas.get(partition) ?? 0;
     if (quota > 0) quotas.set(partition, quota - 1);
     return quota > 0;
@@ -201,7 +203,7 @@ export class DueRecords {
    *
    * - A register whose value has expired. Consensus must first replace that value by a tombstone, so the key is passed
    *   to `onExpired`. The tombstone is collected later.
-   * - A record that a linked site still needs. It is noted in `held`, so that operators can be told why it stays.
+   * - A record that a linked site or a subscription still needs. It is noted in `held`, so that operators can be told why it stays.
    *
    * With `mayEmpty`, a record that has to stay can still be added to `found`, to lose only the bytes of its expired
    * values.
@@ -212,7 +214,7 @@ export class DueRecords {
     found: FoundDead,
     mayEmpty: boolean,
   ): boolean {
-    const { membership, states, time, modeOf, onExpired, linkHolds } = this.#options;
+    const { membership, states, time, modeOf, onExpired, linkHolds, progress } = this.#options;
     const isOfRegister = isRegister(id);
     if (isOfRegister && (expiryIn(body) ?? Infinity) <= time.nowMs) {
       onExpired(id);
@@ -223,7 +225,8 @@ export class DueRecords {
     if (isEarly && !mayEmpty) return false;
     const state = states.decode(body);
     const sinceMs = stampMs(newestStamp(state));
-    const holder = reaped === true ? undefined : linkHolds.holderOf(id, number, fromMs);
+    const holder =
+      reaped === true ? undefined : (linkHolds.holderOf(id, number, fromMs) ?? progress.holderOf(id, number, fromMs));
     if (holder !== undefined && !mayEmpty) return this.held.note({ id, sinceMs }, holder, "read");
     const expiredByMs = isEarly || holder !== undefined ? emptiableUntilMs(this.#options, id, body) : undefined;
     if (expiredByMs === 0) return false;

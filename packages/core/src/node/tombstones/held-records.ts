@@ -2,32 +2,40 @@
  * Keeps the reaper from wasting work on tombstones that links to other sites *hold*, that is, keep from being removed.
  * A tombstone must stay until the other site has had it for the link's `keepDeletes` period, which is often days
  * (I661). A tombstone's index entry says when it was written, so most held ones are recognized without reading the
- * record.
+ * record. A subscription holds a tombstone too, until a worker has handled the delete.
  *
  * If a pass of the reaper finds many held records in a bucket, the next passes skip that bucket, for a time in
  * proportion to the wasted work. The bucket is then said to *rest*.
  */
 import { BucketNames } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
+import { hasPassed, type FeedNumber } from "../../links/feed.js";
 import type { SiteLink } from "../../links/link.js";
+import { idInDue } from "../../ordering/due-entries.js";
 import type { Environment } from "../environment.js";
+import type { Subscription, SubscriptionFacts } from "../membership/subscription-facts.js";
 import type { Horizon, LinkHolds } from "./link-holds.js";
 import { reasons, type Waiting } from "./reap-report.js";
+import type { SubscriptionProgress } from "./subscription-progress.js";
 
 /**
- * For how many milliseconds the reaper skips a linked bucket for each of its tombstones that could not be removed yet.
+ * For how many milliseconds the reaper skips a followed bucket for each of its tombstones that could not be removed yet.
  * That depends on the work that was wasted on the tombstone: only its index `entry` was looked at, or its record was
  * `read`.
  */
 const REST_MS = { entry: 5, read: 100 };
 
 /**
- * Tracks the work that the reaper has wasted in one linked bucket, on tombstones that must stay for another site.
+ * Tracks the work that the reaper has wasted in one bucket, on tombstones that must stay for its followers.
  * Looking again soon would find the same tombstones, so this also says for how long the reaper skips the bucket.
  */
 interface Visit {
   readonly links: readonly SiteLink[];
-  readonly horizon: Horizon;
+  readonly subscriptions: readonly Subscription[];
+  /** The end of this member's change feed when the visit began. */
+  readonly end: FeedNumber;
+  /** Undefined if the bucket has no link. */
+  readonly horizon: Horizon | undefined;
   /**
    * Whether one of the bucket's links to other sites replicates only the keys with some prefix. The field `horizon`
    * says up to which time tombstones may be removed, judging by the link that is furthest behind. If links have
@@ -47,6 +55,7 @@ export class HeldRecords {
   constructor(
     readonly environment: Environment,
     readonly holds: LinkHolds,
+    readonly progress: SubscriptionProgress,
   ) {
     this.#names = new BucketNames(environment.primitives);
   }
@@ -67,12 +76,23 @@ export class HeldRecords {
   beginPass(isOverAll: boolean): void {
     const { clock, settings } = this.environment;
     for (const [bucket, visit] of this.#visits) {
-      const { links, horizon, atMs, restMs } = visit;
-      const hasMoved = (this.holds.horizonOf(bucket)?.writtenMs ?? 0) >= horizon.writtenMs + horizon.stepMs;
-      const isOver = isOverAll && (hasMoved || clock.monotonicMs() >= atMs + restMs);
-      visit.isResting = restMs > settings.reapIntervalMs && !isOver && links === this.holds.links.of(bucket);
+      const { links, subscriptions, atMs, restMs } = visit;
+      const isOver = isOverAll && (this.#hasMoved(bucket, visit) || clock.monotonicMs() >= atMs + restMs);
+      const isSame = links === this.holds.links.of(bucket) && subscriptions === this.#subscriptions.of(bucket);
+      visit.isResting = restMs > settings.reapIntervalMs && !isOver && isSame;
       if (!visit.isResting) this.#visits.delete(bucket);
     }
+  }
+
+  /** Whether the bucket's followers have released further tombstones since the visit began. */
+  #hasMoved(bucket: string, { horizon, subscriptions, end }: Visit): boolean {
+    if (horizon !== undefined)
+      return (this.holds.horizonOf(bucket)?.writtenMs ?? 0) >= horizon.writtenMs + horizon.stepMs;
+    return subscriptions.every((each) => hasPassed(this.progress.of(each).cursor, end));
+  }
+
+  get #subscriptions(): SubscriptionFacts {
+    return this.progress.options.subscriptionFacts;
   }
 
   isResting(id: Uint8Array): boolean {
@@ -84,7 +104,9 @@ export class HeldRecords {
    * from its index entry alone, so that the record need not be read. `sinceMs` is when it was written, and `dueMs` when
    * it could be reaped without links.
    */
-  isHeld(id: Uint8Array, sinceMs: number, dueMs: number): boolean {
+  isHeld(entry: Uint8Array, sinceMs: number, dueMs: number): boolean {
+    if (this.holds.links.isEmpty && this.#subscriptions.isEmpty) return false;
+    const id = idInDue(entry);
     const visit = this.#visitOf(id);
     if (visit === undefined || visit.isResting) return visit !== undefined;
     const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
@@ -98,19 +120,20 @@ export class HeldRecords {
   }
 
   /**
-   * Records that a tombstone or an expired record cannot be reaped yet, because the site at the other end of `link` has
-   * not had it for long enough. This extends the time for which the reaper skips its bucket, and may make it the oldest
-   * record in the report to operators. Returns false if the bucket is not linked.
+   * Records that a tombstone or an expired record cannot be reaped yet, because the follower `holder` still needs it.
+   * This extends the time for which the reaper skips its bucket, and may make it the oldest record in the report to
+   * operators. Returns false if the bucket has no follower.
    *
-   * `link` is undefined if it was another owner that objected to the removal. Each member tracks for itself which of
-   * its records the other site has, so one owner may be ready before another.
+   * `holder` is undefined if it was another owner that objected to the removal. Each member tracks for itself which of
+   * its records a follower has, so one owner may be ready before another.
    */
-  note(record: Waiting["record"], link: SiteLink | undefined, cost: keyof typeof REST_MS): boolean {
+  note(record: Waiting["record"], holder: SiteLink | Subscription | undefined, cost: keyof typeof REST_MS): boolean {
     const visit = this.#visitOf(record.id);
     if (visit === undefined) return false;
     this.charge(record.id, cost);
+    const by = holder ?? visit.horizon?.link ?? (visit.subscriptions[0] as Subscription);
     if (record.sinceMs < (visit.oldest?.record.sinceMs ?? Infinity))
-      visit.oldest = { record, why: reasons.link((link ?? visit.horizon.link).terms.name) };
+      visit.oldest = { record, why: "terms" in by ? reasons.link(by.terms.name) : reasons.subscription(by.name) };
     return true;
   }
 
@@ -126,12 +149,20 @@ export class HeldRecords {
 
   #visitOf(id: Uint8Array): Visit | undefined {
     const bucket = this.#names.of(id);
-    const horizon = this.#visits.has(bucket) ? undefined : this.holds.horizonOf(bucket);
-    if (horizon !== undefined) {
-      const links = this.holds.links.of(bucket);
-      const atMs = this.environment.clock.monotonicMs();
-      const hasPrefixes = links.some(({ terms }) => terms.prefix !== "");
-      this.#visits.set(bucket, { links, horizon, hasPrefixes, atMs, restMs: 0, isResting: false, oldest: undefined });
+    const links = this.holds.links.of(bucket);
+    const subscriptions = this.#subscriptions.of(bucket);
+    if (!this.#visits.has(bucket) && links.length + subscriptions.length > 0) {
+      this.#visits.set(bucket, {
+        links,
+        subscriptions,
+        end: this.progress.options.feedNumbers.end,
+        horizon: this.holds.horizonOf(bucket),
+        hasPrefixes: links.some(({ terms }) => terms.prefix !== ""),
+        atMs: this.environment.clock.monotonicMs(),
+        restMs: 0,
+        isResting: false,
+        oldest: undefined,
+      });
     }
     return this.#visits.get(bucket);
   }

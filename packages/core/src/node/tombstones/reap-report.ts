@@ -38,6 +38,8 @@ export const reasons = {
   held: (member: string): string => `${member} ${HOLDS}`,
   link: (name: string): string =>
     `the link ${name} holds it, until the other site has had it for the time of --keep-deletes, or the link is removed`,
+  subscription: (name: string): string =>
+    `the subscription ${name} holds it, until a worker has handled the delete, or the subscription ends`,
   tooEarly: (leftMs: number): string =>
     `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`,
   /**

@@ -19,6 +19,7 @@ import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { emptiableUntilMs, emptied, type EmptyingParts } from "./emptying.js";
 import type { QuiescenceService } from "./quiescence-service.js";
+import type { SubscriptionProgress } from "./subscription-progress.js";
 
 type Answer = (message: Message) => void;
 
@@ -36,6 +37,7 @@ export interface ReapServiceOptions extends EmptyingParts {
   readonly placements: Placements;
   readonly replica: Replica;
   readonly quiescenceService: QuiescenceService;
+  readonly progress: SubscriptionProgress;
 }
 
 export class ReapService {
@@ -117,9 +119,10 @@ export class ReapService {
       return isDue && expiredByMs > 0 ? { answer: "expired", record } : { answer: "unsure" };
     }
     if (record.reaped === true) return { answer: "marked", record };
-    const { states, time, linkHolds } = this.#options;
+    const { states, time, linkHolds, progress } = this.#options;
     const dueMs = states.reapableFromMs(record.body);
-    const isDue = dueMs <= time.nowMs && linkHolds.holderOf(id, record.number, dueMs) === undefined;
+    const holder = linkHolds.holderOf(id, record.number, dueMs) ?? progress.holderOf(id, record.number, dueMs);
+    const isDue = dueMs <= time.nowMs && holder === undefined;
     return isDue ? { answer: "same", record } : { answer: "unsure" };
   }
 

@@ -18,7 +18,6 @@ import { STABLE } from "../../ring/assignment.js";
 import type { TombstonesView } from "../api/api.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placement/placements.js";
-import type { Releases } from "../membership/members/releases.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Peers } from "../rpc/peers.js";
 import { gather, spend } from "../rpc/waits.js";
@@ -48,7 +47,6 @@ export interface ReaperOptions extends DueRecordsOptions {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly placements: Placements;
-  readonly releases: Pick<Releases, "protocolOf">;
   readonly stats: PartitionStats;
   readonly notes: Notes;
   readonly quiescence: Quiescence;
@@ -200,12 +198,11 @@ export class Reaper {
   }
 
   #batchesOf(partition: number, records: DeadRecord[]): ReapBatch[] {
-    const { environment, placements, notes, releases } = this.#options;
+    const { environment, placements, notes } = this.#options;
     const { all, epoch, phase } = placements.of(partition);
     const place = all.indexOf(environment.self);
     const batches: ReapBatch[] = [];
     if (place < 0) return batches;
-    if (records[0]?.expiredByMs !== undefined && all.some((owner) => releases.protocolOf(owner) < 5)) return batches;
     while (records.length > 0) {
       const some = records.splice(0, limits.reapBatchMax);
       const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), some);

@@ -45,7 +45,7 @@ const PAUSE_MAX_MS = 40;
  * A request that waits for a key which another transaction has locked gives up when less than this time is left until
  * its deadline, so that its client gets `transaction-conflict` rather than a timeout.
  */
-export const LEFT_MIN_MS = 100;
+const LEFT_MIN_MS = 100;
 /**
  * The most intents that background work resolves concurrently. It skips any further ones, and finds them again at its
  * next check.

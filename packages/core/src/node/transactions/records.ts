@@ -17,7 +17,6 @@ import { ABORTED, decodeRecord, isOfAttempt, recordIn } from "../../consensus/tr
 import type { Decision, Proposal, TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
-import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import { eachOf } from "./each-of.js";
 
@@ -46,7 +45,6 @@ export class Records {
     readonly registers: RegisterAccess,
     readonly primitives: Primitives,
     readonly clock: Clock,
-    readonly backupPauses: BackupPauses,
   ) {
     registers.define(SHOW);
     registers.define(BEGIN);
@@ -154,22 +152,12 @@ export class Records {
   /**
    * Marks a committed transaction's record as finished, after all its intents have been resolved. That removes the list
    * of the transaction's keys from the record.
-   *
-   * This waits while a backup has paused the node. One member's snapshot may have been taken while the intents still
-   * existed, and after a restore, they can be resolved only with a record that lists them (I487).
    */
   #noteFinished(attempt: Attempt, done: (isFinished: boolean) => void): void {
-    this.backupPauses.run((ended) => {
-      const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
-      // `backupPauses.run` has delayed this callback until no backup is pausing the node, and makes a new backup wait
-      // until `ended` is called. Call it at once, before the transaction's record is marked as finished. A backup that
-      // begins from now on need not wait for that write: the transaction's intents are already resolved, so none of its
-      // snapshots can contain one.
-      ended();
-      this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
-        done(noted.ok),
-      );
-    });
+    const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
+    this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
+      done(noted.ok),
+    );
   }
 
   finishOwn(name: Uint8Array, record: TransactionRecord, onResolved?: () => void): void {

@@ -18,11 +18,10 @@ import type { Found, KeyOperation } from "../../consensus/transactions/operation
 import { recordIdOf } from "../../consensus/transactions/record-id.js";
 import { majority } from "../../quorum/needed.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
-import { allMessages } from "../../wire/messages.js";
+import { allMessages } from "../../wire/all-messages.js";
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
-import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import { BUCKET_DELETED } from "../consensus/retry-reason.js";
 import type { Environment } from "../environment.js";
@@ -37,15 +36,19 @@ import { recordNameBeside, recordNameOf } from "./record-name.js";
 import { Records } from "./records.js";
 import { readSnapshot, SNAPSHOTS_MAX, type Findings } from "./snapshot.js";
 import { TwoPhaseCommit, type KeyStep, type Plan } from "./two-phase-commit.js";
+import { checkEdit, checkPut } from "../plans/demands.js";
+import type { Written } from "../../merging/write/value-check.js";
 
 export interface TransactionsOptions {
   readonly environment: Environment;
   readonly registers: RegisterAccess & { readonly versions: VersionTexts };
   readonly membership: Pick<Membership, "clockDoubt" | "memberTable" | "seemsAlive">;
-  readonly buckets: Pick<Buckets, "config" | "kindOf" | "deletionsHeard" | "isDeletedSince" | "recentDeletionOf">;
+  readonly buckets: Pick<
+    Buckets,
+    "config" | "configOf" | "kindOf" | "deletionsHeard" | "isDeletedSince" | "recentDeletionOf"
+  >;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
-  readonly backupPauses: BackupPauses;
 }
 
 const NO_BYTES = new Uint8Array();
@@ -74,7 +77,7 @@ export class Transactions {
     const { environment, registers } = options;
     this.#options = options;
     registers.define(CLAIM_OPERATION);
-    const records = new Records(registers, environment.primitives, environment.clock, options.backupPauses);
+    const records = new Records(registers, environment.primitives, environment.clock);
     this.intents = new MetIntents(environment, records, this.stats);
   }
 
@@ -96,7 +99,43 @@ export class Transactions {
     // exception is one with an idempotency key, because only a stored record can give a retry the same response.
     if (idempotencyKey === undefined && !operations.some(isWrite))
       this.#read(command, planned.value, SNAPSHOTS_MAX, deadlineAtMs, reply);
-    else this.#commit(command, planned.value, maybeRetry, deadlineAtMs, reply);
+    else
+      this.#check(command, planned.value, 0, deadlineAtMs, (checked) =>
+        checked.ok ? this.#commit(command, planned.value, maybeRetry, deadlineAtMs, reply) : reply(checked),
+      );
+  }
+
+  /** Checks the values of the operations from the index `from` on against their buckets' schemas. */
+  #check(
+    command: Transact,
+    steps: readonly KeyStep<KeyOperation>[],
+    from: number,
+    deadlineAtMs: number,
+    done: Reply<undefined>,
+  ): void {
+    const { environment, buckets, epochs } = this.#options;
+    for (const [index, { id, argument }] of steps.entries()) {
+      if (index < from || argument.value === undefined) continue;
+      const bucket = buckets.configOf(id);
+      const written = { value: argument.value.bytes, contentType: argument.value.contentType };
+      if (checkPut(environment.primitives, bucket, written).ok) continue;
+      const get = {
+        id,
+        argument: { ...argument, op: "get", condition: { match: undefined, noneMatch: undefined }, value: undefined },
+      } as const;
+      const read = (reply: Reply<Written[]>): void =>
+        readSnapshot({ intents: this.intents, epochs }, [get], limits.transactionBytesMax, deadlineAtMs, (found) => {
+          if (!found.ok) return reply(found);
+          const [finding] = found.value ?? [];
+          const value = finding === "failed" ? undefined : finding?.value;
+          reply(ok(value === undefined ? [] : [{ value: value.bytes, contentType: value.contentType }]));
+        });
+      return checkEdit(environment.primitives, bucket, written, read, (checked) => {
+        if (checked.ok) return this.#check(command, steps, index + 1, deadlineAtMs, done);
+        done({ ok: false, failure: { ...checked.failure, detail: `operation ${index}: ${checked.failure.detail}` } });
+      });
+    }
+    done(ok(undefined));
   }
 
   /**

@@ -16,7 +16,7 @@ import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transac
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
 import { CONFLICT, type Turn } from "../updates/key-lines.js";
-import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
+import { type MetIntents, type Waiter } from "./met-intents.js";
 import type { Stepped } from "./records.js";
 
 /**
@@ -213,7 +213,8 @@ export class TwoPhaseCommit<Argument> {
     const { answer, commits } = plan.answerOf(outcomes);
     if (isRefused || !commits) return yield* this.#refuse(record, outcomes, answer);
     if (plan.isReservation) return yield* this.#keep(record, answer);
-    return yield* this.#commit(record, { state: "committed", intents: ballots, answer });
+    this.#mayCommit = true;
+    return yield* this.#decide(record, { state: "committed", intents: ballots, answer });
   }
 
   // ── Reading the transaction's record, and beginning an attempt in it ──
@@ -360,34 +361,15 @@ export class TwoPhaseCommit<Argument> {
   }
 
   /**
-   * Stores the decision to commit in the transaction's record. If a cluster backup has paused this node, it first waits
-   * for that pause to end. A backup takes the members' snapshots at different moments, and a commit between two of them
-   * could refer to intents that the earlier snapshot lacks (I487).
-   */
-  *#commit(pending: TransactionRecord, decision: Decision): Task<Ending> {
-    const allowed = yield* waitFor<Outcome<() => void>>("a backup", (done) => {
-      const giveUp = (failure: Failure): void => done({ ok: false, failure });
-      this.intents.records.backupPauses.run((ended) => done(ok(ended)), {
-        untilMs: this.deadlineAtMs - LEFT_MIN_MS,
-        giveUp,
-      });
-    });
-    if (!allowed.ok) return this.#giveUp(pending, allowed.failure);
-    this.#mayCommit = true;
-    return yield* this.#decide(pending, decision, allowed.value);
-  }
-
-  /**
    * Tries to store the decision in the transaction's record. Another node may have decided first, or aborted the
    * attempt, so the result depends on what the record says afterwards.
    */
-  *#decide(pending: TransactionRecord, decision: Decision, onStored?: () => void): Task<Ending> {
+  *#decide(pending: TransactionRecord, decision: Decision): Task<Ending> {
     const { records, stats } = this.intents;
     const { name } = this.plan;
     const outcome = yield* waitFor<Outcome<Stepped>>(RECORD, (done) =>
       records.decide(name, pending, decision, this.deadlineAtMs, done),
     );
-    onStored?.();
     if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
     const { record, isChanged } = outcome.value;
     if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;

@@ -30,7 +30,7 @@ export interface FunctionParts
   readonly membership: Pick<Membership, "seemsAlive" | "clockDoubt">;
   readonly placements: Pick<Placements, "fallbacks">;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "nameOf" | "isStray">;
-  readonly releases: Pick<Releases, "timeOfRelease02">;
+  readonly releases: Pick<Releases, "timeOfRelease02" | "includes06">;
   readonly dotSearch: DotSearch;
   readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "hold" | "glance">;
@@ -50,6 +50,5 @@ export interface PermitParts extends Pick<Environment, "self" | "identity" | "cl
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly membership: Pick<Membership, "seemsAlive" | "heardFrom">;
   readonly placements: Pick<Placements, "of">;
-  readonly releases: Pick<Releases, "protocolOf">;
   readonly slowMembers: Pick<SlowMembers, "of" | "isSilent" | "whenSilent" | "rankOf">;
 }

@@ -108,8 +108,8 @@ export class DocumentTurns {
     };
     // An update that has lost a race may have the document to itself for a while (`busy.turns`). What happens to
     // another write meanwhile depends on its kind. The first attempt of an update is refused, so that its client runs
-    // it again. A retry of an update runs at once: it must not be refused, because its first attempt may still take
-    // effect. A put or a patch waits, and so does an update over HTTP that may or may not be a retry.
+    // it again. A retry of an update runs at once: it cannot simply be refused, because its first attempt may still
+    // take effect. A put or a patch waits, and so does an update over HTTP that may or may not be a retry.
     const maybeRetry = update?.operation?.maybeRetry === true;
     if (busy.turns === 0 || update?.hasLost === true || (maybeRetry && !update.judgesAttempt)) return run();
     if (update !== undefined && !maybeRetry) return reply(UPDATE_LOST);

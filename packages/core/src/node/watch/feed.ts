@@ -6,15 +6,12 @@
  * waiting watcher is woken only for changes in its own topic.
  */
 import { limits } from "../../base/limits.js";
-import type { Releases } from "../membership/members/releases.js";
 import { BucketMirror } from "./bucket-mirror.js";
 import type { Heard, Mirror, MirrorListener } from "./mirror.js";
 import { endOf, TopicMirror, type TopicMirrorOptions } from "./topic-mirror.js";
 import { TopicMap } from "./topics.js";
 
-export interface FeedOptions extends TopicMirrorOptions {
-  readonly releases: Pick<Releases, "protocolOf">;
-}
+export interface FeedOptions extends TopicMirrorOptions {}
 
 /** A watcher that has processed all change notifications for its keys, and is waiting for new ones. */
 export interface Sleeper {
@@ -93,10 +90,10 @@ export class Feed implements MirrorListener {
 
   /**
    * Makes sure that there is one mirror for each current member, and none for former members. It subscribes to
-   * individual topics where the member supports that and has room, and otherwise mirrors the whole bucket.
+   * individual topics where the member has room for them, and otherwise mirrors the whole bucket.
    */
   followMembers(): void {
-    const { environment, membership, releases } = this.options;
+    const { environment, membership } = this.options;
     const { memberTable } = membership;
     const nowMs = environment.clock.monotonicMs();
     for (const instance of this.mirrors.keys()) if (memberTable.nameOf(instance) === undefined) this.#drop(instance);
@@ -104,8 +101,7 @@ export class Feed implements MirrorListener {
       const old = this.mirrors.get(instance);
       const isRefused = old?.isRefused === true;
       if (old !== undefined && nowMs < (this.#refusedUntilMs.get(old) ?? 0)) continue;
-      const kind =
-        !isRefused && (name === environment.self || releases.protocolOf(name) >= 5) ? TopicMirror : BucketMirror;
+      const kind = isRefused ? BucketMirror : TopicMirror;
       if (old instanceof kind) continue;
       if (old !== undefined) this.#drop(instance);
       const mirror = new kind(this.options, name, instance, this);

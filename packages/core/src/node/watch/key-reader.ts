@@ -10,6 +10,7 @@ import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.j
 import { READ } from "../../consensus/functions.js";
 import { readMajority } from "../../quorum/needed.js";
 import type { Got, Message } from "../../wire/messages.js";
+import type { Notice } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import type { Registers } from "../consensus/registers.js";
@@ -74,7 +75,13 @@ export class KeyReader {
     const key = this.options.placements.keyOf(id);
     const awaited = this.#missingOwners(key);
     if (awaited === undefined)
-      return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
+      return isRegister(id)
+        ? this.readRegister(
+            id,
+            named.map(({ notice }) => notice),
+            done,
+          )
+        : this.#state(key, named, false, done);
     // Too few of this key's owners are up for a majority. Do not wait for them, because the watcher's other keys may be
     // readable, and must not be held up by this one. A register cannot be read at all then. Any other key is read from
     // a single replica.
@@ -130,11 +137,11 @@ export class KeyReader {
   }
 
   /**
-   * Reads a register that members have reported as changed (`named`), for its watchers. A member reports a state when
+   * Reads a register that members have reported as changed (`named`). A member reports a state when
    * it votes for it, so it may have reported a newer version than the read finds, which is not committed yet. A
    * consensus round then settles whether that version takes effect, and the key is read again.
    */
-  #register(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
+  readRegister(id: Uint8Array, named: readonly Pick<Notice, "version" | "isDeleted">[], done: Reply<KeyRead>): void {
     const { environment, coordinator, registers } = this.options;
     const request = this.#request(id);
     coordinator.get(request, { kind: "get", id, r: undefined, sloppy: false, local: false, hops: 0 }, (outcome) => {
@@ -142,7 +149,7 @@ export class KeyReader {
       if (!outcome.ok) return done(outcome);
       const got = outcome.value;
       const version = got.version === undefined ? undefined : registers.versions.parse(got.version);
-      const isAhead = ({ notice }: Heard): boolean =>
+      const isAhead = (notice: (typeof named)[number]): boolean =>
         (version !== undefined || notice.isDeleted !== true) &&
         compareBallots(notice.version ?? NO_BALLOT, version ?? NO_BALLOT) > 0;
       if (!named.some(isAhead)) return done(ok({ got, version }));
@@ -150,7 +157,7 @@ export class KeyReader {
       registers.run(id, { function: READ, argument: undefined }, deadlineAtMs, (round) => {
         if (!round.ok) return done(round);
         if (round.value.kind === "refused") return done(fail(round.value.failure.code, round.value.failure.detail));
-        this.#register(id, [], done);
+        this.readRegister(id, [], done);
       });
     });
   }

@@ -5,7 +5,7 @@
  */
 import { namesOf, type KeyNames } from "../../base/key-id.js";
 import type { Message } from "../../wire/messages.js";
-import type { Subscribe } from "../../wire/subscription-messages.js";
+import type { Subscribe } from "../../wire/topic-messages.js";
 import type { AskChanges, Notice } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import type { NoReply } from "../rpc/calls.js";

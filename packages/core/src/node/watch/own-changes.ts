@@ -15,14 +15,14 @@ import { decodeRegister, hasIntent, isRegisterBody } from "../../consensus/regis
 import type { Storage } from "../../ports/storage.js";
 import type { Message } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import type { Subscribe } from "../../wire/subscription-messages.js";
+import type { Subscribe } from "../../wire/topic-messages.js";
 import type { AskChanges, Changed, Notice } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import type { States } from "../replica/states.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Expiries } from "./expiries.js";
 import { GATHER_MS, LogMemory, nameOf, NoticeLog, NoticePage } from "./notice-log.js";
-import { Subscriptions, type Asker, type SubscriptionsOptions } from "./subscriptions.js";
+import { TopicSubscriptions, type Asker, type TopicSubscriptionsOptions } from "./topic-subscriptions.js";
 
 export interface OwnChangesOptions {
   readonly environment: Environment;
@@ -45,7 +45,7 @@ type Stored = (status: StoredStatus) => void;
 interface Watched {
   readonly log: NoticeLog;
   readonly expiries: Expiries;
-  readonly subscriptions: Subscriptions;
+  readonly subscriptions: TopicSubscriptions;
   /**
    * The long polls for the whole bucket that are waiting for a change. Calling a function sends the response to its
    * request.
@@ -70,7 +70,7 @@ export class OwnChanges {
    * notifications. The mirrors can spare it, because with subscriptions they hold only the notifications for watched
    * keys.
    */
-  readonly room: SubscriptionsOptions["room"];
+  readonly room: TopicSubscriptionsOptions["room"];
   /**
    * The sequence number of this member's last change notification. All buckets share one sequence. So if a bucket's log
    * of notifications is discarded and later begun anew, it begins above every number that a watcher has from the old
@@ -216,7 +216,7 @@ export class OwnChanges {
       this.#note(watched, { id, bytes: 0, expiredAtMs }),
     );
     const tellDue = (node: string): void => void peers.tell(node, { kind: "changes-due", bucket });
-    const subscriptions = new Subscriptions({ environment, boot, room: this.room, tellDue }, log);
+    const subscriptions = new TopicSubscriptions({ environment, boot, room: this.room, tellDue }, log);
     const watched: Watched = {
       log,
       expiries,

@@ -3,16 +3,15 @@
  * is over.
  */
 import { ok, type Outcome } from "../../base/failure.js";
-import type { KeyChange, WatchScope } from "../../wire/watch-messages.js";
+import type { WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Feed, Sleeper } from "./feed.js";
-import { Watcher, type WatchStep, type WatcherOptions } from "./watcher.js";
+import { NO_CHANGES, Watcher, type Changes, type WatchStep, type WatcherOptions } from "./watcher.js";
 
-export interface Page {
+export interface Page extends Changes {
   /** The watcher that gets this page of changes. Its cursors have already been advanced past them. */
   readonly watcher: Watcher;
   readonly isReset: boolean;
-  readonly changes: readonly KeyChange[];
 }
 
 /**
@@ -21,6 +20,7 @@ export interface Page {
  * and with the pause one reset covers all of them.
  */
 const RESET_PAUSE_MS = 100;
+const EARLY_PAUSE_MS = 10;
 
 export class Poll implements Sleeper {
   #done: Reply<Page> | undefined;
@@ -45,7 +45,7 @@ export class Poll implements Sleeper {
   begin(isReset: boolean): void {
     this.feed.whenFresh(() => {
       const watcher = Watcher.atEnd(this.options, this.feed, this.scope);
-      this.end(ok({ watcher, isReset, changes: [] }));
+      this.end(ok({ ...NO_CHANGES, watcher, isReset }));
     });
   }
 
@@ -80,11 +80,11 @@ export class Poll implements Sleeper {
     const { clock } = this.options.environment;
     if (this.#done === undefined) return;
     if (step === "reset") return void clock.after(RESET_PAUSE_MS, () => this.#done && this.begin(true));
-    const changes = step === "level" ? [] : step;
-    if (changes.length > 0 || this.#isDue) this.end(ok({ watcher, isReset: false, changes }));
+    const { changes, cursors } = typeof step === "string" ? NO_CHANGES : step;
+    if (changes.length > 0 || this.#isDue) this.end(ok({ watcher, isReset: false, changes, cursors }));
     else if (step === "level") this.feed.sleep(this);
     // Continue from a timer. The step may have been synchronous, and looping through a long log would hold up other
     // requests.
-    else clock.after(0, () => this.wake());
+    else clock.after(step === "early" ? EARLY_PAUSE_MS : 0, () => this.wake());
   }
 }

@@ -12,6 +12,11 @@ import type { Environment } from "../environment.js";
 export interface Cursor {
   readonly boot: number;
   number: number;
+  /**
+   * The numbers above `number` of the notifications that the watcher has dealt with too. Members report concurrent
+   * writes in different orders, so a position in the middle of a page may have some.
+   */
+  ahead?: readonly number[] | undefined;
 }
 
 /** How far a watcher has read each member's change notifications. Members are identified by their instance IDs. */
@@ -38,6 +43,8 @@ export interface Position {
 }
 
 const FORMAT = 1;
+/** The format of a position in which a cursor has numbers `ahead`. These follow the rest. */
+const FORMAT_WITH_AHEAD = 2;
 const SEAL_BYTES = 8;
 
 export class PositionTexts {
@@ -51,8 +58,9 @@ export class PositionTexts {
 
   format(scope: WatchScope, { watcher, cursors, broken, awaited }: Position): string {
     const writer = this.#writer;
+    const hasAhead = [...cursors.values()].some((cursor) => aheadOf(cursor).length > 0);
     writer.reset();
-    writer.u8(FORMAT);
+    writer.u8(hasAhead ? FORMAT_WITH_AHEAD : FORMAT);
     writer.u32(watcher);
     writer.uvarint(cursors.size);
     for (const [instance, { boot, number }] of cursors) {
@@ -61,6 +69,8 @@ export class PositionTexts {
       writer.uvarint(number);
     }
     for (const members of [broken, awaited]) writeList(writer, [...members], (instance) => writer.u48(instance));
+    for (const cursor of hasAhead ? cursors.values() : [])
+      writeList(writer, aheadOf(cursor), (number) => writer.uvarint(number - cursor.number));
     writer.part(this.#hash(scope, writer.view()), 0, SEAL_BYTES);
     return encodeBase64url(writer.view());
   }
@@ -71,16 +81,18 @@ export class PositionTexts {
    */
   parse(scope: WatchScope, text: string): Position | "foreign" | undefined {
     const bytes = decodeBase64url(text);
-    if (bytes?.[0] !== FORMAT) return undefined;
+    if (bytes?.[0] !== FORMAT && bytes?.[0] !== FORMAT_WITH_AHEAD) return undefined;
     try {
       const reader = new Reader(this.environment.primitives.text, bytes);
       reader.u8();
-      const position = {
+      const position: Position = {
         watcher: reader.u32(),
         cursors: new Map(readList(reader, () => [reader.u48(), { boot: reader.uvarint(), number: reader.uvarint() }])),
         broken: new Set(readList(reader, () => reader.u48())),
         awaited: new Set(readList(reader, () => reader.u48())),
       };
+      for (const cursor of bytes[0] === FORMAT_WITH_AHEAD ? position.cursors.values() : [])
+        cursor.ahead = readList(reader, () => cursor.number + reader.uvarint());
       const seal = reader.raw(SEAL_BYTES);
       reader.finish();
       return startsWith(this.#hash(scope, bytes.subarray(0, -SEAL_BYTES)), seal) ? position : "foreign";
@@ -105,4 +117,8 @@ export class PositionTexts {
     writer.raw(body);
     return primitives.keyedHash(identity.secret, writer.view());
   }
+}
+
+function aheadOf({ number, ahead = [] }: Cursor): readonly number[] {
+  return ahead.filter((each) => each > number);
 }

@@ -4,11 +4,11 @@
  * them has changed. Topics are added and removed over time, so it tracks for each one how far back its log is complete
  * (I1371).
  */
-import { TOPICS_MAX, type Subscribe, type Subscribed, type TopicWish } from "../../wire/subscription-messages.js";
+import { TOPICS_MAX, type Subscribe, type Subscribed, type TopicWish } from "../../wire/topic-messages.js";
 import type { Notice } from "../../wire/watch-messages.js";
 import type { Membership } from "../membership/membership.js";
 import { Mirror, type Exchange, type MirrorListener, type MirrorOptions } from "./mirror.js";
-import { LEASE_MS } from "./subscriptions.js";
+import { LEASE_MS } from "./topic-subscriptions.js";
 import { TopicMap } from "./topics.js";
 
 export interface TopicMirrorOptions extends MirrorOptions {

@@ -6,14 +6,14 @@
  * It has no queue: a slow watcher only falls behind (I427).
  */
 import { ok, type Outcome } from "../../base/failure.js";
-import type { KeyNames } from "../../base/key-id.js";
-import type { KeyChange, WatchScope } from "../../wire/watch-messages.js";
+import { isWatched, type KeyChange, type WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Feed } from "./feed.js";
 import type { Heard, Mirror, Moments } from "./mirror.js";
-import type { Cursor, Position } from "./position.js";
+import { keysInOrder, PageCursors, type Stretch } from "./page-order.js";
+import type { Cursor, Position, PositionTexts } from "./position.js";
 import { bytesOf, type SharedRead, type SharedReads } from "./shared-reads.js";
 import { topicOf } from "./topics.js";
 
@@ -24,14 +24,25 @@ export interface WatcherOptions {
   readonly reads: SharedReads;
   /** The least number of members that store each acknowledged write of the bucket. */
   readonly copiesOf: (bucket: string) => number;
+  readonly texts: PositionTexts;
+  readonly hasRelease06: () => boolean;
 }
+
+export interface Changes {
+  readonly changes: readonly KeyChange[];
+  /** The position after each change but the last. */
+  readonly cursors: readonly string[];
+}
+
+export const NO_CHANGES: Changes = { changes: [], cursors: [] };
 
 /**
  * The result of one step of a watcher. `reset` means that it may have missed changes, so its client must list the keys
- * again. `level` means that it has processed all notifications for its keys. Otherwise the result is its next changes,
+ * again. `level` means that it has processed all notifications for its keys, and `early` that this node is still
+ * fetching them. Otherwise the result is its next changes,
  * which may be none.
  */
-export type WatchStep = "reset" | "level" | readonly KeyChange[];
+export type WatchStep = "reset" | "level" | "early" | Changes;
 
 const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
 /**
@@ -39,6 +50,8 @@ const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
  * keys. It continues with the rest later, so that it does not hold up other requests.
  */
 const LOOKS_MAX = 8_192;
+/** For how long a resumed watcher waits for the earlier notifications of all members. */
+const PATIENCE_MS = 500;
 
 export class Watcher {
   readonly topic: number;
@@ -54,6 +67,7 @@ export class Watcher {
    * some at another node before.
    */
   #brokenAt: number;
+  #patientUntilMs: number;
 
   constructor(
     readonly options: WatcherOptions,
@@ -63,6 +77,7 @@ export class Watcher {
   ) {
     this.topic = topicOf(options.environment.primitives, scope);
     this.#brokenAt = this.#since = options.moments.next();
+    this.#patientUntilMs = position.cursors.size === 0 ? 0 : options.environment.clock.monotonicMs() + PATIENCE_MS;
     if (position.broken.size > 0) feed.hurry(this.#brokenAt);
   }
 
@@ -96,84 +111,63 @@ export class Watcher {
    */
   step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost()) return done(ok("reset"));
-    const found: Heard[] = [];
-    // Process the change notifications in the order in which they reached this node, but never one before a
-    // notification with a lower sequence number from the same member. That lower one may have been fetched later, and
-    // the watcher's cursor for the member could not advance without it.
-    const ranks = new Map<Heard, number>();
-    const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
-    let isAtEnd = true;
-    for (const mirror of this.feed.mirrors.values()) {
-      const cursor = this.#cursorIn(mirror);
-      if (cursor === undefined) continue;
-      const most = found.length + PAGE.noticesMax;
-      let looks = 0;
-      let rank = 0;
-      const number = mirror.log.visitAfter(cursor.number, (heard) => {
-        if (found.length === most || ++looks > LOOKS_MAX) return false;
-        if (!isIn(this.scope, heard.names)) return true;
-        ranks.set(heard, (rank = Math.max(rank, heard.heardAt)));
-        found.push(heard);
-        return true;
-      });
-      reached.set(mirror, { cursor, number });
-      isAtEnd &&= number >= mirror.log.head;
-    }
-    if (isAtEnd && found.length === 0) {
+    if (this.#isEarly()) return done(ok("early"));
+    const stretches = [...this.feed.mirrors.values()].flatMap((mirror) => this.#stretchOf(mirror) ?? []);
+    const isAtEnd = stretches.every(({ mirror, end }) => end >= mirror.log.head);
+    const keys = keysInOrder(stretches);
+    if (isAtEnd && keys.length === 0) {
       this.skipAhead();
       return done(ok("level"));
     }
     const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
-    found.sort((a, b) => (ranks.get(a) as number) - (ranks.get(b) as number));
-    this.#read(found, (outcome) => {
+    const chosen = forOnePage(keys);
+    this.#read(chosen, (outcomes) => {
       // If the key of the oldest notification has been unreadable for a long time, it would block the changes to all
       // other keys forever. Skipping it silently would lose a change. So reset the watcher, which makes its client list
       // the keys again.
-      if (!outcome.ok) return done(this.options.reads.isUnreadable((found[0] as Heard).name) ? ok("reset") : outcome);
-      const { changes, left } = outcome.value;
-      for (const { mirror, notice } of left) {
-        const end = reached.get(mirror) as { number: number };
-        end.number = Math.min(end.number, notice.number - 1);
-      }
-      for (const { cursor, number } of reached.values()) cursor.number = number;
-      if (mends && left.length === 0) this.position.broken.clear();
-      done(ok(changes));
+      const [first] = outcomes;
+      if (first?.ok === false)
+        return done(this.options.reads.isUnreadable(keys[0]?.[0]?.name ?? "") ? ok("reset") : first);
+      const { page, passed } = this.#page(stretches, chosen, outcomes);
+      if (mends && passed === keys.length) this.position.broken.clear();
+      done(ok(page));
     });
   }
 
   /**
-   * Reads the keys that the change notifications in `found` name, in that order, as many as fit into one page for the
-   * client. `done` gets the keys' `changes`, and in `left` the notifications that remain for a later page.
+   * Whether this node has just taken over the watcher, and still lacks a member's earlier notifications. If it went on
+   * without them, that member's cursor would stay behind, and repeat the same changes after the next interruption.
    */
-  #read(found: Heard[], done: Reply<{ readonly changes: KeyChange[]; readonly left: Heard[] }>): void {
-    const byKey = new Map<string, Heard[]>();
-    const left: Heard[] = [];
-    let bytes = 0;
-    for (const [at, heard] of found.entries()) {
-      const notices = byKey.get(heard.name);
-      if (notices !== undefined) notices.push(heard);
-      else if (at >= PAGE.noticesMax || bytes >= PAGE.bytesMax) left.push(heard);
-      else {
-        byKey.set(heard.name, [heard]);
-        bytes += heard.notice.bytes;
-      }
-    }
-    const keys = [...byKey.values()];
+  #isEarly(): boolean {
+    const { environment, membership } = this.options;
+    const isAwaited = (mirror: Mirror): boolean =>
+      (this.#cursorIn(mirror) === undefined || mirror.completeAt === 0) &&
+      (mirror.member === environment.self || membership.seemsAlive(mirror.member));
+    if (environment.clock.monotonicMs() < this.#patientUntilMs && [...this.feed.mirrors.values()].some(isAwaited))
+      return true;
+    this.#patientUntilMs = 0;
+    return false;
+  }
+
+  /** The member's next notifications for this watcher's keys, or undefined if its cursor cannot be advanced now. */
+  #stretchOf(mirror: Mirror): Stretch | undefined {
+    const cursor = this.#cursorIn(mirror);
+    if (cursor === undefined) return undefined;
+    const notices: Heard[] = [];
+    let looks = 0;
+    const end = mirror.log.visitAfter(cursor.number, (heard) => {
+      if (notices.length === PAGE.noticesMax || ++looks > LOOKS_MAX) return false;
+      if (isWatched(this.scope, heard.names) && cursor.ahead?.includes(heard.notice.number) !== true)
+        notices.push(heard);
+      return true;
+    });
+    return { mirror, cursor, notices, end };
+  }
+
+  #read(keys: readonly Heard[][], done: (outcomes: readonly Outcome<SharedRead>[]) => void): void {
     const outcomes: Outcome<SharedRead>[] = [];
     let open = keys.length + 1;
-    const ended = (): void => {
-      if (--open > 0) return;
-      const changes: KeyChange[] = [];
-      // The keys were chosen by the sizes in their notifications. Add up the real sizes too, because a value may have
-      // grown since then, and the page must stay within its limit.
-      let sentBytes = 0;
-      for (const [at, outcome] of outcomes.entries()) {
-        if (!outcome.ok && at === 0) return done(outcome);
-        if (!outcome.ok || sentBytes >= PAGE.bytesMax) left.push(...(keys[at] as Heard[]));
-        else if (this.#take(outcome.value, changes)) sentBytes += bytesOf(outcome.value);
-      }
-      done(ok({ changes, left }));
-    };
+    const ended = (): void => void (--open === 0 && done(outcomes));
     for (const [at, notices] of keys.entries()) {
       this.options.reads.read(this.feed, notices, this.#since, (outcome) => {
         outcomes[at] = outcome;
@@ -181,6 +175,32 @@ export class Watcher {
       });
     }
     ended();
+  }
+
+  /** Makes a page of the keys that were read, and advances the cursors. `passed` is the number of keys that it covers. */
+  #page(
+    stretches: readonly Stretch[],
+    keys: readonly Heard[][],
+    outcomes: readonly Outcome<SharedRead>[],
+  ): { readonly page: Changes; readonly passed: number } {
+    const { texts, hasRelease06 } = this.options;
+    const moving = new PageCursors(stretches, keys.length > 1 && !hasRelease06());
+    const changes: KeyChange[] = [];
+    const cursors: string[] = [];
+    let passed = 0;
+    // The keys were chosen by the sizes in their notifications. Add up the real sizes too, because a value may have
+    // grown since then, and the page must stay within its limit.
+    let sentBytes = 0;
+    for (const [at, outcome] of outcomes.entries()) {
+      if (!outcome.ok || sentBytes >= PAGE.bytesMax) continue;
+      if (this.#take(outcome.value, changes)) {
+        if (changes.length > 1) cursors.push(texts.format(this.scope, this.position));
+        sentBytes += bytesOf(outcome.value) + (cursors.at(-1)?.length ?? 0);
+      }
+      moving.pass(keys[at] as Heard[]);
+      passed++;
+    }
+    return { page: { changes, cursors }, passed };
   }
 
   /**
@@ -263,6 +283,9 @@ export class Watcher {
   }
 }
 
-function isIn({ key, prefix }: WatchScope, names: KeyNames): boolean {
-  return key === "" ? names.key.startsWith(prefix) : names.key === key && (names.sort ?? "").startsWith(prefix);
+/** The first keys, as many as fit into one page for the client. */
+function forOnePage(keys: readonly Heard[][]): Heard[][] {
+  let bytes = 0;
+  const end = keys.findIndex(([heard]) => (bytes += heard?.notice.bytes ?? 0) >= PAGE.bytesMax);
+  return keys.slice(0, Math.min(PAGE.noticesMax, end < 0 ? keys.length : end + 1));
 }

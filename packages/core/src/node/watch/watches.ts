@@ -15,7 +15,6 @@ import type { CatchUp } from "../membership/catch-up.js";
 import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";
 import { Poll, type Page } from "./poll.js";
-import { PositionTexts } from "./position.js";
 import { endOf } from "./topic-mirror.js";
 import { topicOf } from "./topics.js";
 import { Watcher, type WatcherOptions } from "./watcher.js";
@@ -42,7 +41,6 @@ const BAD_CURSOR = fail("bad-parameter", "the position is not one that a watch g
 
 export class Watches implements WatchApi {
   readonly #options: WatchesOptions;
-  readonly #texts: PositionTexts;
   readonly #feeds = new Map<string, Feed>();
   readonly #polls = new Set<Poll>();
   /**
@@ -55,7 +53,6 @@ export class Watches implements WatchApi {
 
   constructor(options: WatchesOptions) {
     this.#options = options;
-    this.#texts = new PositionTexts(options.environment);
   }
 
   get waiting(): number {
@@ -77,7 +74,7 @@ export class Watches implements WatchApi {
     const refusal = hangup?.hasHappened === true ? CLIENT_GONE : this.#refusal(query);
     if (refusal !== undefined) return reply(refusal);
     const known = this.#takeWatcher(scope, cursor);
-    const position = known?.position ?? (cursor === "" ? "none" : this.#texts.parse(scope, cursor));
+    const position = known?.position ?? (cursor === "" ? "none" : this.#options.texts.parse(scope, cursor));
     if (position === undefined) return reply(BAD_CURSOR);
     const topic = known?.topic ?? topicOf(this.#options.environment.primitives, scope);
     const feed = this.#feedOf(bucket, topic);
@@ -146,14 +143,14 @@ export class Watches implements WatchApi {
     return watcher;
   }
 
-  #answer({ watcher, isReset, changes }: Page): ClientWatched {
+  #answer({ watcher, isReset, changes, cursors }: Page): ClientWatched {
     const { environment, stats } = this.#options;
-    const cursor = this.#texts.format(watcher.scope, watcher.position);
+    const cursor = this.#options.texts.format(watcher.scope, watcher.position);
     const atMs = environment.clock.monotonicMs();
     if (this.#between.size < limits.watchersMax) this.#between.set(cursor, { watcher, atMs });
     stats.changesSent += changes.length;
     if (isReset) stats.resets++;
-    return { kind: "client-watched", isReset, changes, cursor };
+    return { kind: "client-watched", isReset, changes, cursor, cursors };
   }
 
   #feedOf(bucket: string, topic: number): Feed {
@@ -187,7 +184,7 @@ export class Watches implements WatchApi {
   }
 }
 
-function scopeProblem({ bucket, key, prefix }: WatchScope, isOrdered: boolean): string | undefined {
+export function scopeProblem({ bucket, key, prefix }: WatchScope, isOrdered: boolean): string | undefined {
   const problem = bucketProblem(bucket) ?? (key === "" ? undefined : keyProblem(key, isOrdered));
   if (problem !== undefined) return problem;
   if (bucket === SYSTEM_BUCKET) return `the bucket ${bucket} belongs to the cluster itself, and cannot be watched`;

@@ -27,13 +27,13 @@ interface Write {
 
 /**
  * Returns the key's versions before and after a write, from which the history can tell whether conflicting values were
- * lost. Undefined if the key cannot have had a conflict, or if its bucket keeps no earlier values.
+ * lost. Undefined if the key cannot have had a conflict, or if its bucket keeps no change records.
  */
 export function discardingOf(node: WriteParts, id: Uint8Array, write: Write): Discarding | undefined {
   if (write.before.siblings.length < 2) return undefined;
   const { merge: rules = {}, changes, conflicts } = node.buckets.configOf(id);
   const { bucket } = namesOf(node.states.primitives, id);
-  if (conflicts === "lww" || changes === "paths" || changes === "off" || bucket === SYSTEM_BUCKET) return undefined;
+  if (conflicts === "lww" || changes === "off" || bucket === SYSTEM_BUCKET) return undefined;
   const nowMs = node.clock.wallMs();
   const standing = node.states.withoutExpired(write.before, nowMs);
   const left = node.states.withoutExpired(write.after, nowMs);

@@ -48,7 +48,7 @@ export class EarlierAttempts {
     const mayHaveHadNoEffect = plan.ifAbsent || plan.touch !== undefined || plan.isBlindDelete;
     if (operation === undefined || (read.merged === undefined && !mayHaveHadNoEffect)) return;
     if (this.#find(put, read.state).kind === "done") return;
-    const ids = dotSearch.idsOf(operation);
+    const ids = [operation.id];
     put.searched = yield* waitFor<Searched>(undefined, (done) => {
       if (operation.maybeRetry) dotSearch.searchOwners(request, ids, read.received - read.fallbacks, done);
       else dotSearch.searchHere(request.key, ids, done);
@@ -80,7 +80,7 @@ export class EarlierAttempts {
     const { key } = put.request;
     const { operation } = put.plan;
     if (operation === undefined || put.searched !== undefined || !dotSearch.mayHave(key, operation)) return;
-    put.searched = yield* wait<Searched>((done) => dotSearch.searchHere(key, dotSearch.idsOf(operation), done));
+    put.searched = yield* wait<Searched>((done) => dotSearch.searchHere(key, [operation.id], done));
   }
 
   /** Whether the read or a search has found a trace of an earlier attempt. The fast path cannot handle such a put. */

@@ -8,6 +8,7 @@ import { fail, ok, type Outcome } from "../../base/failure.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
 import { contextOf, unionOfContexts } from "../../versions/context.js";
 import type { KeyState } from "../../versions/key-state.js";
+import { purgeScopeOf } from "../../versions/operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { PutDone } from "../../wire/messages.js";
@@ -80,7 +81,8 @@ export class FirstRead {
     if (plan.ifAbsent && values.length > 0)
       return yield* this.#endWithoutEffect(put, fail("exists", "the key has a value already"));
     const touchesNothing = plan.touch !== undefined && read.merged === undefined && read.fallbacks === 0;
-    const deletesNothing = plan.isBlindDelete && values.length === 0;
+    // A purge needs its tombstone in any case, because the key may still have a history.
+    const deletesNothing = plan.isBlindDelete && values.length === 0 && purgeScopeOf(plan.operation) === undefined;
     if (touchesNothing || deletesNothing) {
       const context = states.sealContext(put.request.key, contextOf(read.state));
       return yield* this.#endWithoutEffect(put, ok(responseOf({ context, siblings: 0 }, read)));

@@ -6,6 +6,7 @@
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { stampAt, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
+import { SILENT_MS } from "../../base/promptness.js";
 import type { Requester } from "../../base/requester.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Attempts } from "../api/attempts.js";
@@ -43,6 +44,9 @@ const GIVEN_UP = fail(
  * machine can cause them.
  */
 const LONG_PAUSE_MS = 1_500;
+
+/** Less than {@link SILENT_MS}, because the others may have waited for a response before the stall began. */
+const PASSED_OVER_MS = SILENT_MS - 200;
 
 export class LateAttempts implements Attempts {
   #deletionHeardAtMs = -Infinity;
@@ -82,6 +86,15 @@ export class LateAttempts implements Attempts {
   /** Whether this process was paused at some time since the request began. */
   isInterrupted({ startedAtMs }: Pick<Request, "startedAtMs">): boolean {
     return this.options.pauses.hasInterrupted(startedAtMs);
+  }
+
+  /**
+   * Whether this process may have stood still for so long since `startedAtMs` that the other owners have stopped waiting
+   * for it, and have written documents without its permits.
+   */
+  mayBePassedOver(startedAtMs: number): boolean {
+    const { clock, pauses } = this.options;
+    return clock.monotonicMs() - startedAtMs >= PASSED_OVER_MS && pauses.hasStalled(startedAtMs);
   }
 
   /**

@@ -24,7 +24,7 @@ import type { Parsed } from "../replica/states.js";
 import type { WriteParts } from "./collaborators.js";
 import { discardingOf } from "./discarded-candidates.js";
 import { siblingProblem } from "./sibling-bounds.js";
-import { extensionOf, hasExtension, touchOf } from "./version-metadata.js";
+import { extensionOf, hasExtension, replacementOf, touchOf } from "./version-metadata.js";
 import type { Put, WriteOrder, Written } from "./write-order.js";
 
 /** The record that a write stores and replicates, and the response that it gives once W members have that record. */
@@ -125,7 +125,7 @@ export class NewVersions {
       contentType: plan.contentType,
       value: plan.value ?? new Uint8Array(),
       expiresAtMs: expiry.value,
-      changes: extension?.changes,
+      changes: extension?.changes ?? replacementOf(this.node, plan, context, state),
       touch: extension?.touch,
       origin: originOf(self, plan, !placements.isOwner(key.partition)),
       operation: plan.operation && { id: plan.operation.id, check: plan.operation.check },
@@ -249,9 +249,7 @@ function contextWithOwn({ plan, context }: WriteOrder<VersionPlan>, { siblings }
   if (!replacesOwn || operation === undefined) return context;
   let seen = context;
   for (const earlier of siblings) {
-    const isOwn = [operation, operation.alias].some(
-      (name) => name && earlier.operation && isEarlierOfClient(earlier.operation, name),
-    );
+    const isOwn = earlier.operation !== undefined && isEarlierOfClient(earlier.operation, operation);
     if (isOwn && !seen.vector.covers(earlier.dot))
       seen = unionOfContexts(seen, { vector: earlier.clock, stamp: earlier.stamp });
   }

@@ -6,6 +6,8 @@ import { compute, computedHere, isOffloaded } from "../../base/computation.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { waitFor, type Task } from "../../base/task.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";
+import { recordOfReplacement } from "../../merging/write/replacing.js";
+import { changesOfWrite } from "../../merging/record/earlier-values.js";
 import { withReleases } from "../../merging/record/release-0.2.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
@@ -17,9 +19,11 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import type { Request } from "../api/request.js";
 import type { PutPlan, VersionPlan } from "../plans/plans.js";
 import { recordOf } from "../replica/held.js";
+import { receiptOf } from "../api/operation-tag.js";
 import type { RecentState } from "../replica/recent-states.js";
 import type { ExtensionParts, WriteParts } from "./collaborators.js";
 import type { Put } from "./write-order.js";
+import { writeIdOf } from "./write-ids.js";
 
 interface Extended {
   readonly request: Request;
@@ -88,6 +92,17 @@ function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
   return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
 }
 
+/** The change record that marks a plain put without a context, if it becomes the sibling of a document in `held`. */
+export function replacementOf(
+  { states }: ExtensionParts,
+  { value, contentType, followsRead, mode }: VersionPlan,
+  { vector }: CausalContext,
+  held: KeyState,
+): Uint8Array | undefined {
+  if (value === undefined || followsRead || mode === "lww") return undefined;
+  return recordOfReplacement({ value, contentType }, vector, held.siblings, states.primitives.text);
+}
+
 export function touchOf({ plan, context }: Extended): Touch | undefined {
   if (plan.touch === undefined) return undefined;
   const { repeats, stamp } = parseTouch(plan.touch);
@@ -112,7 +127,9 @@ function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Re
   const hasSeenAll = held.siblings.every(({ dot }) => context.vector.covers(dot));
   if (read !== undefined) {
     const beside = hasSeenAll ? undefined : { versions: held.siblings, seen: context.vector };
-    return { versions: read, written, rules: merge, changes, beside, isPut: hasFoundNothing(context) };
+    const writeId = writeIdOf(node, plan.operation && receiptOf(node.states.primitives, plan.operation));
+    const how = { changes: changesOfWrite(changes, !hasSeenAll), beside, writeId, isPut: hasFoundNothing(context) };
+    return { versions: read, written, rules: merge, ...how };
   }
   return hasSeenAll
     ? undefined

@@ -6,13 +6,13 @@
  * All other states are handled by write.ts and merge.ts, the general path. Tests compare both ways (decision 36;
  * docs/formats/key-state.md has the layout).
  */
-import { Writer } from "../../base/bytes.js";
+import { Writer, type CopyPool } from "../../base/bytes.js";
 import { Cursor } from "./cursor.js";
 import { STAMP_MAX, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
 import type { Lifetime } from "../actor.js";
-import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
+import { isOfSave, OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
 import { OPERATION_BYTES, PlainReceipts } from "./plain-receipts.js";
 import { PlainVector } from "./plain-vector.js";
 import { PASSED_ON_MAX, type Receipting } from "../retries.js";
@@ -74,6 +74,12 @@ export class PlainState {
    */
   #operationAt = 0;
   readonly #past = new PlainReceipts();
+  /** The offset of the version's flags, and the range of its deduplication records with their length. */
+  #flagsAt = 0;
+  #pastAt = 0;
+  #pastEnd = 0;
+  #changesAt = 0;
+  #changesEnd = 0;
   /**
    * When the value was set. This is earlier than {@link stamp} if the version only changed the value's expiry (a
    * touch).
@@ -146,6 +152,7 @@ export class PlainState {
     this.#vector.size = 0;
     this.#operationAt = 0;
     this.#past.size = 0;
+    this.#changesEnd = 0;
     this.stamp = 0 as Stamp;
     this.#valueStamp = 0;
   }
@@ -153,6 +160,22 @@ export class PlainState {
   /** The state's version vector in encoded form, which can be copied as it is into the context token for a client. */
   get vector(): Uint8Array {
     return this.#cursor.bytes.subarray(this.#vectorAt, this.#vectorEnd);
+  }
+
+  get changes(): Uint8Array | undefined {
+    return this.#changesEnd === 0 ? undefined : this.#cursor.bytes.subarray(this.#changesAt, this.#changesEnd);
+  }
+
+  /** The encoded state as `withoutFingerprints` (retries.ts) makes it. `copies` provides the memory. */
+  withoutFingerprints(copies: CopyPool): Uint8Array {
+    const { bytes } = this.#cursor;
+    const checkAt = this.#operationAt + OPERATION_ID_BYTES;
+    const isSave = this.#operationAt !== 0 && isOfSave(bytes.subarray(this.#operationAt, checkAt));
+    if (this.#pastAt === this.#pastEnd && !isSave) return bytes;
+    const body = copies.copy(bytes.subarray(this.#pastEnd - this.#pastAt));
+    body.set(bytes.subarray(0, this.#pastAt));
+    body[this.#flagsAt] = (body[this.#flagsAt] as number) & ~flag.WITH_REPLACED;
+    return isSave ? body.fill(0, checkAt, this.#operationAt + OPERATION_BYTES) : body;
   }
 
   /** The instance ID of the node that created the version. */
@@ -316,6 +339,7 @@ export class PlainState {
   #readVersion(cursor: Cursor, allowedFlags: number): boolean {
     this.#vectorEnd = cursor.at;
     if (cursor.uvarint() !== 1) return false;
+    this.#flagsAt = cursor.at;
     const flags = cursor.u8();
     this.#writer = cursor.uvarint();
     const isExpiring = this.expiresAtMs < Infinity;
@@ -328,7 +352,9 @@ export class PlainState {
     const stamp = cursor.uvarint();
     if ((flags & flag.OWN_CLOCK) !== 0 && !this.#clock.read(cursor)) return false;
     if ((flags & flag.WITH_OPERATION) !== 0) this.#operationAt = cursor.skip(OPERATION_BYTES);
+    this.#pastAt = cursor.at;
     if ((flags & flag.WITH_REPLACED) !== 0 && !this.#past.read(cursor)) return false;
+    this.#pastEnd = cursor.at;
     if (isExpiring && cursor.uvarint() !== this.expiresAtMs) return false;
     cursor.skipAscii(TEXT_BYTES_MAX);
     if ((flags & flag.WITH_WRITER) !== 0 && cursor.skipAscii(TEXT_BYTES_MAX) === 0) return false;
@@ -346,6 +372,8 @@ export class PlainState {
     if ((flags & extension.WITH_CHANGES) !== 0) {
       const size = cursor.uvarint();
       if (size === 0 || cursor.skip(size) < 0) return false;
+      this.#changesAt = cursor.at - size;
+      this.#changesEnd = cursor.at;
     }
     if ((flags & extension.WITH_TOUCH) === 0) return true;
     this.#valueStamp = cursor.uvarint();

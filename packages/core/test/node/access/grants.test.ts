@@ -1,9 +1,8 @@
 /** Members verify grants that another library has signed (decision 87). */
 import { SignJWT, UnsecuredJWT } from "jose";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import type { Access } from "../../../src/node/access/access.js";
 import { ClientGate } from "../../../src/node/access/client-gate.js";
-import { Releases } from "../../../src/node/membership/members/releases.js";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Message } from "../../../src/wire/messages.js";
 import { testPrimitives } from "../../primitives.js";
@@ -193,12 +192,9 @@ it.each(["expiry", "revocation"])("I1025: %s ends a grant on an open connection"
   expect([client.ask(get(cluster, "ada")), client.ask({ kind: "ring" })]).toEqual(["unauthorized", "unauthorized"]);
 });
 
-it("I1027: a grant key is refused while a member runs release 0.3, and for a token that has nothing to grant", () => {
+it("a grant key is refused for a token that has nothing to grant", () => {
   const cluster = guarded(3);
   const detailOf = (outcome: Outcome<unknown>): string => (outcome.ok ? "created" : outcome.failure.detail);
   expect(detailOf(add(cluster, { ...tokenOf("app", { rights: ["observe"] }), grants: true }))).toContain("read, list");
-  const protocolOf = vi.spyOn(Releases.prototype, "protocolOf").mockImplementation((name) => (name === "n3" ? 3 : 4));
-  onTestFinished(() => protocolOf.mockRestore());
-  expect(detailOf(add(cluster, { ...tokenOf("app"), grants: true }))).toMatch(/^grants need .*0\.4.* n3$/);
   expect(detailOf(add(cluster, tokenOf("app")))).toBe("created");
 });

@@ -60,14 +60,24 @@ export function guarded(count: number): TestCluster {
 }
 
 /** A process that greets with what the test gives it, and records how it was answered. */
-export function stranger(cluster: TestCluster, greeting: Partial<Hello>, to = "n1"): { ask(message: Message): string } {
+export function stranger(
+  cluster: TestCluster,
+  greeting: Partial<Hello>,
+  to = "n1",
+  sendsAgain = true,
+): { ask(message: Message): string } {
   const seen: string[] = [];
+  let send = (): void => {};
   const endpoint: MemoryEndpoint = cluster.network.endpoint(`stranger-${++made}:1`, {
     hello: () => ({ kind: "hello", role: "client", name: "stranger", instance: 0, process: 0, ...greeting }),
     clusterId: () => (cluster.member("n1").endpoint as MemoryEndpoint).clusterId(),
     handler: {
       admit: () => undefined,
       receive: ({ message }) => {
+        if (message.kind === "send-again" && sendsAgain) {
+          endpoint.send(`${to}:7401`, { requestId: 0, deadlineMs: 0, message: { ...message, kind: "sending-again" } });
+          return send();
+        }
         seen.push(message.kind === "failed" ? message.failure.code : message.kind);
       },
       refused: (_address, reason) => void seen.push(reason.replace(/:.*/, "")),
@@ -77,7 +87,8 @@ export function stranger(cluster: TestCluster, greeting: Partial<Hello>, to = "n
   return {
     ask(message) {
       seen.length = 0;
-      endpoint.send(`${to}:7401`, { requestId: 1, deadlineMs: 1_000, message });
+      send = () => void endpoint.send(`${to}:7401`, { requestId: 1, deadlineMs: 1_000, message });
+      send();
       cluster.timeline.run(200);
       return seen.join(" ");
     },

@@ -3,7 +3,6 @@
  * §4.8.1).
  */
 import { describe, expect, it } from "vitest";
-import { stranger } from "../access/guarded.js";
 import { TestCluster } from "../cluster.js";
 
 describe("a joining node", () => {
@@ -30,12 +29,6 @@ describe("a joining node", () => {
     const joiner = cluster.start("n2", cluster.emptyStorage());
     cluster.settle();
     expect([joiner.fatal, joiner.node?.ready()]).toEqual([undefined, true]);
-  });
-
-  it("I613: is refused if it runs 0.2 and all members run a later release", () => {
-    const joiner = stranger(TestCluster.of(1), { role: "joiner", name: "n2", instance: 7 });
-    const join = { kind: "join", name: "n2", instance: 7, zone: "default", weight: 1 } as const;
-    expect([2, 3].map((protocol) => joiner.ask({ ...join, protocol }))).toEqual(["join-refused", "welcome"]);
   });
 
   it("keeps its instance if it loses power before it has stored the seed's answer, and joins after a restart", () => {

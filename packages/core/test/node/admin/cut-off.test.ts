@@ -28,15 +28,3 @@ test.each(REQUESTS)("%s that a stop cuts off is answered once, with the effect %
   ask(cluster.node("n1"), (outcome) => outcomes.push(outcome));
   expect(outcomes).toMatchObject([stopped, { ok: false, failure: { code: "stopping", effect: "none" } }]);
 });
-
-test("a stop refuses the requests that a backup's pause holds, and ends the pause", () => {
-  const cluster = TestCluster.of(1);
-  const { backupPauses } = cluster.node("n1");
-  const seen: string[] = [];
-  backupPauses.begin("backup", () => {});
-  const untilMs = cluster.timeline.nowMs + 10_000;
-  backupPauses.run(() => seen.push("ran"), { untilMs, giveUp: ({ code }) => seen.push(code) });
-  cluster.wait<true>((done) => cluster.node("n1").stop(() => done(true)));
-  cluster.timeline.run(30_000);
-  expect([seen, backupPauses.end("backup")]).toEqual([["stopping"], false]);
-});

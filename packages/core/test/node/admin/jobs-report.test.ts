@@ -62,11 +62,9 @@ test("a member that is down is named as unreachable, and as the reason why a job
   expect(jobOf(cluster, "n2", EXPIRY)?.lastFailure?.reason).toContain("n3");
 });
 
-test.each([
-  ["the empty report of 0.3", ""],
-  ["a report of another form", '[{"name":"scrub"}]'],
-])("a member that answers with %s is named as unsupported", (_, json) => {
+test("a member that answers with a report of another form counts as unreachable", () => {
+  const json = '[{"name":"scrub"}]';
   const cluster = TestCluster.of(2);
   vi.spyOn(cluster.node("n2").apiReports, "own").mockReturnValue({ kind: "report-said", json });
-  expect(membersOf(cluster).map(({ state }) => state)).toEqual(["reported", "unsupported"]);
+  expect(membersOf(cluster).map(({ state }) => state)).toEqual(["reported", "unreachable"]);
 });

@@ -117,7 +117,7 @@ test.each<[string, Change]>([
 describe("a frame of the client library that the network has delayed", () => {
   function connected() {
     const cluster = TestCluster.of(3);
-    const client = stranger(cluster, { process: 5 });
+    const client = stranger(cluster, {}, "n1", false);
     const confirm = (deletionsHeard: number) =>
       expect(client.ask({ kind: "sending-again", atMs: cluster.timeline.nowMs, deletionsHeard })).toBe("pong");
     return { cluster, client, confirm };

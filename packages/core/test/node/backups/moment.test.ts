@@ -1,5 +1,5 @@
 // tier: more
-/** Snapshots that members take at different moments restore whole transactions and whole streams, by a cut (I501) or a pause (I487). */
+/** Snapshots that members take at different moments restore whole transactions and whole streams, by a cut (I501). */
 import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
@@ -9,21 +9,13 @@ import { beginNewCluster } from "../../../src/node/start/restoring.js";
 import { count } from "../../counts.js";
 import { testPrimitives } from "../../primitives.js";
 import type { TestCluster } from "../cluster.js";
-import { codeOf, valueOf } from "../consensus/register-cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 import { TestStorage } from "../test-storage.js";
-import { Bank, committed, get, put, valuesOf } from "../transactions/bank.js";
+import { Bank, get, put, valuesOf } from "../transactions/bank.js";
 
-type How = "cut" | "pause" | "neither";
-const RUNS = Array.from({ length: count(1, 40) }, (_, at) => at + 1).flatMap((seed) =>
-  (["cut", "pause"] as const).map((how) => [how, seed] as const),
-);
-const PAUSE = "backup";
+type How = "cut" | "no cut";
+const SEEDS = Array.from({ length: count(1, 40) }, (_, at) => at + 1);
 const namesOf = (cluster: TestCluster): string[] => [...cluster.members.keys()];
-
-function pause(cluster: TestCluster, name = PAUSE): void {
-  for (const member of namesOf(cluster))
-    cluster.wait((done) => cluster.node(member).backupPauses.begin(name, () => done(true)));
-}
 
 function copiesOf(cluster: TestCluster, names: readonly string[]): [string, TestStorage][] {
   return names.map((name) => [
@@ -67,13 +59,10 @@ function backUpAndRestore(cluster: TestCluster, how: How): void {
     expect(view).toMatchObject({ consistent: true, missing: [] });
     return restore(cluster, copies);
   }
-  const isPaused = how === "pause";
-  if (isPaused) pause(cluster);
   const copies = namesOf(cluster).flatMap((name) => {
     cluster.timeline.run(100);
     return copiesOf(cluster, [name]);
   });
-  for (const name of namesOf(cluster)) expect(cluster.node(name).backupPauses.end(PAUSE)).toBe(isPaused);
   restore(cluster, copies);
 }
 
@@ -100,75 +89,16 @@ describe("transactions", () => {
     return GROUPS.map((keys, at) => ({ before: before[at], values: valuesOf(bank.run("n1", keys.map(get))) }));
   }
 
-  test.each(RUNS)("are restored whole, with all that were answered before (%s, seed %i)", (how, seed) => {
-    for (const { before, values } of restoredGroups(seed, how)) {
+  test.each(SEEDS)("are restored whole, with all that were answered before (seed %i)", (seed) => {
+    for (const { before, values } of restoredGroups(seed, "cut")) {
       expect(before).toBeGreaterThan(0);
       expect(new Set(values).size).toBe(1);
       expect(Number(values[0])).toBeGreaterThanOrEqual(before as number);
     }
   });
 
-  test("are restored in part without a pause", () => {
-    expect(restoredGroups(1, "neither").some(({ values }) => new Set(values).size > 1)).toBe(true);
-  });
-
-  test.each([1, 2, 3])("one that is answered just before is restored (seed %i)", (seed) => {
-    const bank = new Bank(6, seed);
-    const { cluster } = bank;
-    const owners = cluster.node("n1").place(cluster.node("n1").keyOf("a", "x").id).preferenceList;
-    const others = namesOf(cluster).filter((name) => !owners.includes(name));
-    const [coordinator = ""] = others;
-    // The key's owners are copied while they have only the intent.
-    const copies = cluster.wait<[string, TestStorage][]>((done) =>
-      bank.begin(coordinator, [put("x", "new")], (outcome) => {
-        committed(outcome);
-        cluster.node(coordinator).backupPauses.begin(PAUSE, () => done(copiesOf(cluster, owners)));
-      }),
-    );
-    cluster.timeline.run(1_000);
-    restore(cluster, [...copies, ...copiesOf(cluster, others)]);
-    expect(valuesOf(bank.run("n1", [get("x")]))).toEqual(["new"]);
-  });
-
-  test("wait for the last of two pauses, while single writes go on", () => {
-    const bank = new Bank();
-    const { cluster } = bank;
-    pause(cluster);
-    pause(cluster, "second");
-    let isAnswered = false;
-    bank.begin("n1", [put("x", 1)], (outcome) => (isAnswered = outcome.ok));
-    expect(cluster.wait((done) => bank.write("n1", "y", "1", done))).toMatchObject({ ok: true });
-    cluster.node("n1").backupPauses.end(PAUSE);
-    cluster.timeline.run(500);
-    expect(isAnswered).toBe(false);
-    cluster.node("n1").backupPauses.end("second");
-    cluster.timeline.run(100);
-    expect(isAnswered).toBe(true);
-  });
-
-  test("commit within their time if the backup's process has died", () => {
-    const bank = new Bank();
-    const { cluster } = bank;
-    pause(cluster);
-    const pausedAtMs = cluster.timeline.nowMs;
-    committed(bank.run("n1", [put("x", 1)]));
-    expect(cluster.timeline.nowMs - pausedAtMs).toBeGreaterThanOrEqual(limits.backupPauseMs);
-    expect(cluster.node("n1").backupPauses.end(PAUSE)).toBe(false);
-  });
-
-  test("one whose time ends in the pause is told why, and has no effect", () => {
-    const bank = new Bank();
-    const { cluster } = bank;
-    pause(cluster);
-    const outcome = cluster.wait<Outcome<unknown>>((done) =>
-      cluster
-        .node("n1")
-        .transact({ kind: "transact", operations: [put("x", 1)] }, { via: "http", timeoutMs: 500 }, done),
-    );
-    expect(codeOf(outcome)).toBe("overloaded");
-    expect(outcome).toMatchObject({ failure: { effect: "none", detail: expect.stringContaining("a backup") } });
-    cluster.timeline.run(limits.backupPauseMs);
-    expect(valuesOf(bank.run("n2", [get("x")]))).toEqual([undefined]);
+  test("are restored in part without a cut", () => {
+    expect(restoredGroups(1, "no cut").some(({ values }) => new Set(values).size > 1)).toBe(true);
   });
 });
 
@@ -276,14 +206,14 @@ describe("a restored stream", () => {
     });
   }
 
-  test.each(RUNS)("has exactly the changes of the restored items (%s, seed %i)", (how, seed) => {
-    for (const { changes, records } of restoredStream(seed, how)) {
+  test.each(SEEDS)("has exactly the changes of the restored items (seed %i)", (seed) => {
+    for (const { changes, records } of restoredStream(seed, "cut")) {
       expect(changes.length).toBeGreaterThan(1);
       expect(records).toEqual(changes);
     }
   });
 
-  test("differs from the items without a pause", () => {
-    expect(restoredStream(1, "neither").some(({ changes, records }) => changes.join() !== records.join())).toBe(true);
+  test("differs from the items without a cut", () => {
+    expect(restoredStream(1, "no cut").some(({ changes, records }) => changes.join() !== records.join())).toBe(true);
   });
 });

@@ -3,7 +3,6 @@ import { expect, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import { indexesToBuild } from "../../../src/node/api/index-settings.js";
-import { Releases } from "../../../src/node/membership/members/releases.js";
 import { documentIndexes } from "../../../src/node/order/document-indexes.js";
 import type { Transacted } from "../../../src/wire/transaction-messages.js";
 import { testPrimitives } from "../../primitives.js";
@@ -257,17 +256,20 @@ test("expired and deleted documents, other values than JSON and a deleted bucket
   expect(withN(library, 1)).toEqual(["new"]);
 });
 
-test("I1008: an index refuses no write, takes a list's first 256 distinct elements, and counts the others", () => {
+test("I1008: an index refuses no write, takes all elements of a list, and counts a list that is too large", () => {
   const library = indexed({ indexes: { byTag } }, "plain", { members: 1 });
   const { cluster } = library;
-  const tags = Array.from({ length: 257 }, (_, at) => at);
+  const tags = Array.from({ length: 20_000 }, (_, at) => 1_000 + at);
   const cut = (): number => cluster.node("n1").stats().indexListsCut;
   const withTag = (tag: number): string[] => library.found({ index: "byTag", equal: [tag] });
   expect(withTag(0)).toEqual([]);
-  library.save("full", { tags: tags.slice(0, 256).flatMap((tag) => [tag, tag]) });
-  expect(cut()).toBe(0);
-  library.save("over", { tags, n: "é".repeat(100_000) });
-  expect([withTag(255), withTag(256), cut()]).toEqual([["full", "over"], [], 1]);
+  library.save("full", { tags: tags.flatMap((tag) => [tag, tag]) });
+  expect([withTag(1_256), withTag(20_999), cut()]).toEqual([["full"], ["full"], 0]);
+  library.save("full", { tags: [1_000] });
+  expect([withTag(1_000), withTag(20_999)]).toEqual([["full"], []]);
+  const long = "k".repeat(1_000);
+  library.save(long, { tags });
+  expect([withTag(1_300), withTag(20_999), cut()]).toEqual([[long], [], 1]);
   const deep = (n: number): string => `{"tags":[300],"n":${"[".repeat(50_000)}${n}${"]".repeat(50_000)}}`;
   for (const n of [1, 2]) valueOf(cluster.put("n1", "deep", deep(n), { contentType: "application/json" }));
   expect(valueOf(library.findPage({ index: "byTag", equal: [300] })).items).toHaveLength(1);
@@ -348,15 +350,6 @@ test.each([false, true])(
   },
 );
 
-test("I1005: indexes are refused while a member runs release 0.3, and can still be removed", () => {
-  const library = new Library("plain");
-  const protocolOf = vi.spyOn(Releases.prototype, "protocolOf").mockImplementation((name) => (name === "n3" ? 3 : 4));
-  const outcomes = [library.configure({ indexes: { byN }, ttl: 60 }), library.configure({ indexes: {} })] as const;
-  protocolOf.mockRestore();
-  expect(failureOf(outcomes[0])).toMatchObject({ code: "bad-parameter", detail: expect.stringMatching(/0\.4.* n3$/) });
-  expect(valueOf(outcomes[1])).toEqual({ n: 3, r: "quorum", w: "quorum", conflicts: "siblings" });
-});
-
 test("indexes stay through changes that do not name them, and a local one needs an ordered bucket", () => {
   const library = indexed({ indexes: { byN } }, "plain");
   expect(failureOf(library.configure({ indexes: { mine } }))?.detail).toMatch(/mine is local, which needs an ordered/);
@@ -380,7 +373,7 @@ test("the largest indexes fit into a bucket's fact beside the largest rules", ()
       ttl: 3_000_000_000,
       r: "quorum",
       w: "quorum",
-      changes: "digests",
+      changes: "values",
       conflicts: "siblings",
     }),
   );

@@ -27,11 +27,11 @@ export class Library extends Shelf {
     return (typeof names === "string" ? this.keyOf(names) : this.keyOf(names.key, names.sort)).id;
   }
 
-  /** Replaces the document, or with undefined deletes it. */
+  /** Replaces the document, or with undefined deletes it. As in a backup, it need not have the types of its merge rules. */
   save(names: Names, document: unknown, more: Partial<PutCommand> = {}, by = "n1"): void {
     const context = isConsistentKind(this.kind) ? new Uint8Array() : CURRENT_CONTEXT;
     const contentType = document === undefined ? "" : "application/json";
-    const command = { id: this.idOf(names), context, contentType, sloppy: false, ...more };
+    const command = { id: this.idOf(names), context, contentType, sloppy: false, isRestored: true, ...more };
     valueOf(this.cluster.put(by, "", JSON.stringify(document), command));
   }
 

@@ -1,7 +1,6 @@
 /** A find reads its candidates together. The tests count messages, reads of single keys, and virtual time. */
 import { afterEach, expect, test, vi } from "vitest";
 import { limits } from "../../../src/base/limits.js";
-import { Releases } from "../../../src/node/membership/members/releases.js";
 import { Coordinator } from "../../../src/node/requests/coordinator.js";
 import { Calls } from "../../../src/node/rpc/calls.js";
 import { valueOf } from "../consensus/register-cluster.js";
@@ -70,10 +69,4 @@ test("a member that is silent delays a page only once", () => {
 test("documents that do not fit into the answers are read alone, and keep their order", () => {
   const { found, alone } = costOf(filled(8, "x".repeat(300_000), "plain"), 8);
   expect([found, alone]).toEqual([keys(8), 4]);
-});
-
-test("beside a member of protocol 4, each candidate is read alone", () => {
-  const library = filled(5, "", "plain");
-  vi.spyOn(Releases.prototype, "protocolOf").mockImplementation((name) => (name === "n3" ? 4 : 5));
-  expect(costOf(library, 5)).toEqual({ found: keys(5), asked: [], alone: 5 });
 });

@@ -1,11 +1,7 @@
 /** What operators can do with links and linked buckets (I663). */
 import { expect, test, vi } from "vitest";
-import { Reader, Writer } from "../../../src/base/bytes.js";
-import { fail, failureCodes } from "../../../src/base/failure.js";
 import { tableBucket } from "../../../src/base/names.js";
 import { sourcesAfter, sourcesThrough } from "../../../src/links/sources.js";
-import { readFailure, writeFailure } from "../../../src/wire/failure-codec.js";
-import { testPrimitives } from "../../primitives.js";
 import { Sites } from "./sites.js";
 
 const said = (outcome): string => (outcome.ok ? "ok" : `${outcome.failure.code}: ${outcome.failure.detail}`);
@@ -35,14 +31,6 @@ test("a linked bucket keeps its kind and mode, and its caller follows the inviti
   sites.wait("till", "hq");
   ask("till", (node, done) => node.linkAdmin.remove("hq", done));
   expect(ask("till", (node, done) => node.deleteBucket("b", done))).toBe("ok");
-});
-
-test("clients of earlier releases get a code that they know", () => {
-  const writer = new Writer(testPrimitives.text);
-  const { failure } = fail("bucket-linked", "why");
-  writeFailure(writer, failure);
-  expect(failureCodes[writer.view()[0]]).toBe("bad-parameter");
-  expect(readFailure(new Reader(testPrimitives.text, writer.view()))).toEqual(failure);
 });
 
 test("a caller that is offline configures itself, and adopting waits until it destroys no siblings", () => {

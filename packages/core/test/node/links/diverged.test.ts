@@ -148,6 +148,44 @@ describe("a site with old data", { timeout: 60_000 }, () => {
   });
 });
 
+describe("a staging copy of the calling site (I1755)", { timeout: 60_000 }, () => {
+  /** The copy has deleted a key that the two real sites need. */
+  function withStaging() {
+    const { sites, site, token } = linked("hq", 3);
+    const staging = sites.found("staging", 1, QUIET);
+    startOn(staging, foldersOf(sites.site("shop")), "staging");
+    staging.put("n1", "k", undefined, { context: staging.contextOf("n1", "k") });
+    return { sites, hq: site, token };
+  }
+
+  test("is first advised to remove its link, and can't add it while the original is connected", () => {
+    const { sites, hq, token } = withStaging();
+    expect(/`kvorum ([^`]*)`/.exec(sites.status("staging", "hq").reason)?.[1]).toBe("link remove hq");
+    const added = sites.add("staging", "hq", token, { merge: true });
+    sites.timeline.run(10_000);
+    expect(hq.values("n1", "k")).toEqual(["first"]);
+    expect(added).toMatchObject({ failure: { code: "link-refused", detail: expect.stringContaining("another copy") } });
+    expect(sites.status("shop", "hq").state).toBe("live");
+  });
+
+  test("stays refused at each member when the original disconnects later, until the merge is ordered again", () => {
+    const { sites, hq, token } = withStaging();
+    // With its buckets named, the link is stored without asking the other site.
+    const merge = () => sites.add("staging", "hq", token, { merge: true, buckets: ["b"] });
+    expect(merge().ok).toBe(true);
+    sites.timeline.run(5_000);
+    expect(sites.status("hq", "shop").state).toBe("live");
+    sites.site("shop").kill("n1");
+    hq.kill("n1");
+    sites.timeline.run(40_000);
+    expect(hq.values("n2", "k")).toEqual(["first"]);
+    expect(sites.status("staging", "hq")).toMatchObject({ reason: expect.stringContaining("another copy") });
+    merge();
+    sites.wait("staging", "hq");
+    expect(hq.values("n2", "k")).toEqual([]);
+  });
+});
+
 describe("a site that loses data", { timeout: 60_000 }, () => {
   const LOST = { records: true, facts: false };
 

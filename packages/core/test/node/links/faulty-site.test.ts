@@ -1,5 +1,5 @@
 /** What arrives over a link is checked like any input (I664), and takes bounded work (I665). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Writer } from "../../../src/base/bytes.js";
 import { factStampMax, STAMP_MAX, stampMs } from "../../../src/base/hlc.js";
@@ -201,7 +201,7 @@ test("a site that drags out a huge state holds up no other link, and the reaping
   expect([mock.halt, ...dead.map(isKept)]).toEqual(["receiving a batch took too long", false, false]);
 });
 
-test("after any altered message, state or change record, the key can be read, merged and written", () => {
+test("after any altered message, state or change record, the key can be read, merged and written", async () => {
   const { sites, hq, mock, expectWritable } = world();
   const source = clusterWithRules(1);
   for (const name of ["a", "b"]) patch(source, "n1", ONE_MORE, { name });
@@ -239,7 +239,7 @@ test("after any altered message, state or change record, the key can be read, me
     sites.timeline.run(500);
     expect([hq.member("n1").fatal, sites.status("hq", "mock").name]).toEqual([undefined, "mock"]);
   };
-  fc.assert(fc.property(fc.oneof(messages, fc.constantFrom("state", "record")), edits, holds), {
+  await fc.assert(fc.property(fc.oneof(messages, fc.constantFrom("state", "record")), edits, holds), {
     numRuns: count(100, 1_000),
     endOnFailure: true,
   });

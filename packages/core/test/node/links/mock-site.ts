@@ -20,6 +20,7 @@ export class MockSite {
   halt: string | undefined = "not called yet";
   /** What it says about each state that it is offered. Undefined if it wants no state. */
   verdict: string | undefined;
+  readonly #pieces = new FrameJoiner(text);
   alter = (frame: Uint8Array, _kind: string): Uint8Array => frame;
   socket;
   #count = 0;
@@ -33,7 +34,7 @@ export class MockSite {
   }
 
   /** Each call makes a new pairing. `claims` replace fields of its greeting. */
-  call(claims = {}): this {
+  call(claims = {}, revision?: number): this {
     const joiner = new FrameJoiner(text);
     this.socket?.close();
     this.heard = [];
@@ -49,7 +50,7 @@ export class MockSite {
     const buckets = [{ name: "b", settings: '{"conflicts":"siblings","sources":"00000abc"}' }];
     const { instance } = this.sites.node("hq").membership.memberTable.members()[0];
     const greeting = { ...EMPTY_GREETING, side, name: "hq", buckets, ...this.narrowing, ...claims };
-    this.say({ kind: "hello", greeting, wallMs: this.#wallMs });
+    this.say({ kind: "hello", greeting, wallMs: this.#wallMs, revision });
     this.say({ kind: "resume", cursors: [{ ...CURSOR, instance }] });
     this.await("ready");
     this.say({ kind: "ready" });
@@ -89,6 +90,10 @@ export class MockSite {
 
   #take(message: LinkMessage | undefined): void {
     if (message === undefined) return;
+    if (message.kind === "piece") {
+      this.say({ kind: "got", batch: message.batch });
+      return this.#take(this.#pieces.take(message.bytes, Infinity));
+    }
     this.heard.push(message);
     if (message.kind === "halt") this.halt = message.reason;
     if (message.kind === "checkpoint") this.say({ kind: "saved", wallMs: this.#wallMs, monotonicMs: 1 });

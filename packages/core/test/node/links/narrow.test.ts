@@ -2,9 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { idOf } from "../../../src/base/key-id.js";
 import { FactStore } from "../../../src/node/membership/facts/fact-store.js";
-import { Releases } from "../../../src/node/membership/members/releases.js";
 import { testPrimitives } from "../../primitives.js";
-import { stranger } from "../access/guarded.js";
 import { ONE_MORE, patch } from "../patching.js";
 import { bodyOf, MockSite, version } from "./mock-site.js";
 import { Sites } from "./sites.js";
@@ -59,7 +57,14 @@ test.each([false, true])("I1072: a faulty caller changes no key outside its pref
   for (const key of ["shop8/k", "shop7", "shop", "shop77/k", "\uFEFFshop7/k"])
     expect(answerTo(key, key === "shop" ? "7/k" : "/k")).toContain("a key outside the link's prefix");
   expect(mock.call({ prefix: "" }).halt).toContain('is for b (prefix "shop7/"), but at the calling site for b');
-  expect(mock.call({ knowsNarrowing: false }).halt).toContain("needs release 0.4");
+});
+
+test("I1075: a site of too old a release is refused before it is paired, and one of 0.6 is not", () => {
+  const { sites } = world();
+  const mock = new MockSite(sites);
+  expect(mock.call({}, 1).halt).toContain("upgrade it to 0.6.0 or later");
+  expect(sites.node("hq").links.list()).toMatchObject([{ state: "waiting" }]);
+  expect(mock.call({}, 2).halt).toBeUndefined();
 });
 
 test("I1072: a faulty read-only caller changes no key, no setting and no name, and releases only its own hold", () => {
@@ -129,24 +134,6 @@ test("I1074: a read-only link needs an unused bucket, and never merges", () => {
   till.wait((done) => till.node("n1").deleteBucket("b", done));
   expect(why(sites.add("till", "hq", token))).toBe("done");
   expect(why(hq.wait((done) => hq.node("n1").linkAdmin.resync("till", true, done)))).toContain("can't merge");
-});
-
-test("I1075: a narrow link is refused while a member of either site runs release 0.3", () => {
-  const { sites } = world(2);
-  const token = sites.invite("hq", "till", READ_ONLY);
-  const protocolOf = vi.spyOn(Releases.prototype, "protocolOf").mockReturnValue(3);
-  const said = [invite(sites, "hq", "a", SHOP7), why(sites.add("till", "hq", token)), invite(sites, "hq", "b", {})];
-  protocolOf.mockRestore();
-  const refusal = expect.stringContaining("need every member to run release 0.4");
-  expect(said).toEqual([refusal, refusal, "done"]);
-});
-
-test("I1075: a node of release 0.3 can't join a cluster that has a narrow link", () => {
-  const { sites, hq } = world();
-  sites.invite("hq", "till", SHOP7);
-  const joiner = stranger(hq, { role: "joiner", name: "n2", instance: 7 });
-  const join = { kind: "join", name: "n2", instance: 7, zone: "default", weight: 1 } as const;
-  expect([3, 4].map((protocol) => joiner.ask({ ...join, protocol }))).toEqual(["join-refused", "welcome"]);
 });
 
 test("I1076: a read-only caller gets only states that a majority of the inviting site has", () => {

@@ -37,14 +37,12 @@ describe("a replica", () => {
     const got = cluster.get("n2", "k", { local: true });
     const asked = { id, epoch, phase: 3 } as const;
     const given = { ...asked, body: got.ok ? got.value.body.slice() : new Uint8Array() };
-    const none = new Uint8Array();
     return [
       { kind: "fetch", ...asked },
       { kind: "digest", ...asked },
       { kind: "digests", keys: [asked] },
       { kind: "store", ...given, complete: false },
       { kind: "stores", states: [given] },
-      { kind: "list", partition, epoch, prefix: none, fromHash: 0n, afterId: none, limit: 10 },
       { kind: "index", partition, epoch, fromHash: 0n, limit: 10 },
       { kind: "pull", partition, epoch, hashes: [hash], bytesMax: 1_000 },
     ];

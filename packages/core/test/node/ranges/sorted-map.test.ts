@@ -70,10 +70,7 @@ function compareList(shelf: Shelf, rng: Rng, through: readonly string[]): void {
   const query = { prefix: rng.pick(["", "k"]), items: rng.chance(0.3), limit: drawSize(rng).limit };
   const keys = shelf.rows.map(({ key }) => key).filter((key) => key.startsWith(query.prefix));
   const expected = (query.items ? keys : [...new Set(keys)]).sort();
-  // Release 0.2's cursor at the start of the first partition (I562).
-  const cursor = Buffer.alloc(isOrderedKind(shelf.kind) && !query.items ? 11 : 10).toString("base64url");
-  for (const asked of rng.shuffle([query, { ...query, cursor }]))
-    expect(shelf.list(through, asked).sort(), JSON.stringify(asked)).toEqual(expected);
+  expect(shelf.list(through, query).sort(), JSON.stringify(query)).toEqual(expected);
 }
 
 function compareIndex(shelf: Shelf, rng: Rng, through: readonly string[]): void {

@@ -126,7 +126,6 @@ test.each([true, false])("a delete keeps candidates that its coordinator has mis
 });
 
 test.each<[BucketChange, Partial<NodeSettings>]>([
-  [{ changes: "paths" }, {}],
   [{ changes: "off" }, {}],
   [{}, { lwwHistoryMs: 0 }],
 ])("nothing is kept with %j %j", (bucket, settings) => {

@@ -1,5 +1,5 @@
 /** The running counts of keys equal a full count, even if keys change while the full count runs. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { NO_VERSIONS, PartitionStats, type CountedKey } from "../../../src/node/replica/partition-stats.js";
 import { count } from "../../counts.js";
@@ -15,8 +15,8 @@ function outlineOf(valued: number | undefined) {
 }
 
 describe("I568: the running counts of records and tombstones", () => {
-  it("are right after any changes before, during and after the steps of a count", () => {
-    fc.assert(
+  it("are right after any changes before, during and after the steps of a count", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
         const stats = new PartitionStats(testPrimitives);
         const held: (number | undefined)[] = [];

@@ -42,7 +42,7 @@ function replicaOn(readDelayMs: number) {
   const found: number[] = [];
   const toRepair: Uint8Array[] = [];
   const replica = new Replica({
-    feedNumbers: { next: () => undefined },
+    feedNumbers: { of: () => undefined },
     hasFastPath: true,
     journal: new Journal({
       primitives: testPrimitives,
@@ -60,6 +60,7 @@ function replicaOn(readDelayMs: number) {
     entries: { changes: () => undefined },
     trees: { changed: () => {}, doubt: () => {} },
     overwritten: { keep: () => [], keepMissing: () => [], keepDiscarded: () => [] },
+    purges: { seeState: () => {} },
     deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP, isDropped: () => false }),
     epochs: new InFlightEpochs(1_000, 0),
     placements: { isOwner: () => true, isSyncing: () => false },

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import type { ClientPuts, ClientPutsSaid, PutResult } from "../../../src/wire/client-messages.js";
-import { operationTagOf } from "../../../src/wire/operation-tag.js";
+import { operationTagOf } from "../../../src/node/api/operation-tag.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 

@@ -1,5 +1,5 @@
 /** Each deadline calls back once and never too early. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Deadlines } from "../../../src/node/rpc/deadlines.js";
 import { count } from "../../counts.js";
@@ -16,11 +16,11 @@ function world() {
 }
 
 describe("a deadline", () => {
-  it("calls back once, at most 20 ms late, unless it was cancelled", () => {
+  it("calls back once, at most 20 ms late, unless it was cancelled", async () => {
     const plan = fc.array(
       fc.record({ inMs: fc.integer({ min: -30, max: 300 }), cancelAfter: fc.integer({ min: 0, max: 400 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(plan, (entries) => {
         const { timeline, deadlines } = world();
         const start = timeline.nowMs;

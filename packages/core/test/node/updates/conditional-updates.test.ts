@@ -9,7 +9,7 @@ import { LoneCalls } from "../../../src/node/updates/functions/lone-calls.js";
 import { patchTypeFor } from "../../../src/merging/values/patch.js";
 import { decodePast } from "../../../src/versions/past-operation.js";
 import type { Got, PutCommand } from "../../../src/wire/messages.js";
-import { hasFastPath, TestCluster } from "../cluster.js";
+import { hasFastPath, showStoredStates, TestCluster } from "../cluster.js";
 
 const START = '{"n":1,"list":[1,2],"items":[{"id":"a"}],"text":"a\\nb\\n"}';
 
@@ -20,6 +20,7 @@ const useOnlyRounds = () => vi.spyOn(LoneCalls.prototype, "apply").mockReturnVal
 afterEach(() => void vi.restoreAllMocks());
 
 function written(settings?: BucketChange, more: Partial<PutCommand> = {}) {
+  showStoredStates();
   const cluster = TestCluster.of(3);
   if (settings) cluster.wait((done) => cluster.node("n1").setBucketConfig("b", settings, done));
   const [first, second, third] = cluster.owners("k") as [string, string, string];
@@ -52,7 +53,7 @@ test.each<[string, string, BucketChange?, Partial<PutCommand>?]>([
   ["a line of a text", START.replace("b\\n", "b\\nc\\n"), { merge: { "/text": "text" } }],
   ["nothing", START],
   ["an expiry", "{}", undefined, { ttlSeconds: undefined, expiresAtMs: 1_800_000_000_000 }],
-  ["records without values", "{}", { changes: "paths" }],
+  ["records with values", "{}", { changes: "values" }],
   ["no records", "{}", { changes: "off" }],
   ["last write wins", "{}", { conflicts: "lww" }],
   ["a counter", START.replace('"n":1', '"n":2'), SUM],

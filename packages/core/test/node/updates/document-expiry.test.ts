@@ -93,7 +93,7 @@ describe("I917: a document reads the same until it expires as a whole", () => {
     expect(document.read()).toBeUndefined();
   });
 
-  test.each(["digests", "off"] as const)("with its candidates, also in the inbox, where changes are %s", (changes) => {
+  test.each(["paths", "off"] as const)("with its candidates, also in the inbox, where changes are %s", (changes) => {
     const document = new Document({ changes });
     const { cluster } = document;
     const read = document.put({ title: "old" });

@@ -32,3 +32,29 @@ test.each([
   cluster.put("n3", "k", '{"phone":"333"}', patch);
   expect(shown()).toEqual([{ phone: "333", city: "Oslo" }, [["/city", "Rome", "Oslo"]]]);
 });
+
+test("I1722: a save is refused while no replica that responds has its read, and is stored once one has", () => {
+  const cluster = TestCluster.of(3);
+  const [first, ...others] = cluster.owners("k") as [string, string, string];
+  const save = (node: string, value: object, more = {}) =>
+    cluster.put(node, "k", JSON.stringify(value), {
+      contentType: "application/json",
+      document: { action: "put" },
+      w: 1,
+      ...more,
+    });
+  expect(save(first, { items: ["pen"] }, { w: 3 }).ok).toBe(true);
+  for (const other of others) cluster.cut(first, other);
+  cluster.timeline.run(15_000);
+  expect(save(first, { items: ["pen", "ink"] }).ok).toBe(true);
+  const got = cluster.get(first, "k", { r: 1 });
+  const form = { context: got.ok ? got.value.context : undefined };
+
+  expect(save(others[0], { items: ["ink"] }, form)).toMatchObject({
+    failure: { code: "quorum-not-met", effect: "none" },
+  });
+  for (const other of others) cluster.heal(first, other);
+  cluster.timeline.run(15_000);
+  expect(save(others[0], { items: ["ink"] }, form).ok).toBe(true);
+  expect(cluster.values(first, "k", { r: 3 })).toEqual(['{"items":["ink"]}']);
+});

@@ -1,5 +1,5 @@
 /** One member at a time writes a partition's documents, however the messages overtake each other (I912). */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Permits, type RoundPermit } from "../../../src/node/updates/functions/permits.js";
 import { count } from "../../counts.js";
@@ -39,7 +39,6 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
         seemsAlive: (name: string) => !state.down.has(name) && !faults.unheard.has(name),
         heardFrom: (name: string) => faults.unheard.delete(name),
       },
-      releases: { protocolOf: () => 4 },
       slowMembers: { isSilent: () => false, of: () => ({ heardFrom: () => {} }), whenSilent: () => () => {} },
     } as never);
   };
@@ -74,9 +73,9 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
 test.each([
   ["agree on the owners", () => NAMES],
   ["have missed a new owner", (name: string) => (name === "c" ? NAMES : ["a", "b"])],
-])("rounds of two members never overlap, and all of them run, if members %s", (_, owners) => {
+])("rounds of two members never overlap, and all of them run, if members %s", async (_, owners) => {
   const moves = fc.array(fc.oneof(fc.constantFrom(...NAMES), fc.nat(20), fc.nat(20)), { size: "medium" });
-  fc.assert(
+  await fc.assert(
     fc.property(moves, (list) => {
       const { state, write, step, settle } = members(owners);
       for (const move of list) {

@@ -4,7 +4,6 @@ import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import { patchTypeFor } from "../../../src/merging/values/patch.js";
 import { ConfirmedStates } from "../../../src/node/updates/functions/confirmed-states.js";
-import { encodeHttpEdit } from "../../../src/wire/http-edit.js";
 import type { Got, Message, PutCommand, PutDone } from "../../../src/wire/messages.js";
 import { codeOf, valueOf } from "../consensus/register-cluster.js";
 import { beginPatch, merged, ONE_MORE } from "../patching.js";
@@ -198,7 +197,7 @@ describe("the shortcuts give what a round gives, for an update", () => {
 
 describe("an update over HTTP", () => {
   function updateOf({ cluster, a }: Scene, context: Uint8Array, attempt: "first" | "unknown"): string {
-    const document = { action: "update", read: encodeHttpEdit({ base: undefined, attempt }) } as const;
+    const document = { action: "update", attempt } as const;
     return codeOf(cluster.put(a, "k", '{"n":1}', { ...JSON_TYPE, operation, context, document }));
   }
 

@@ -3,7 +3,7 @@ import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import type { NodeSettings } from "../../../src/node/api/settings.js";
-import type { ClientWatched } from "../../../src/wire/watch-messages.js";
+import { cursorAfter, type ClientWatched } from "../../../src/wire/watch-messages.js";
 import type { PutCommand, Transacted } from "../../../src/wire/messages.js";
 import { TestCluster } from "../cluster.js";
 import { valueOf } from "../consensus/register-cluster.js";
@@ -387,4 +387,23 @@ test("I445: a member that was paused while a bucket became ordered begins a watc
   const follower = new Follower(cluster, "n3", { bucket: "c", key: "k", prefix: "a" });
   valueOf(cluster.put("n1", "k", "1", { id: cluster.node("n1").keyOf("c", "k", undefined, "a1").id }));
   expect(follower.drain()).toEqual(["k:a1=1"]);
+});
+
+test.each([3, 5])("I1792: among %i members, each change's cursor resumes after that change, on any node", (members) => {
+  const { cluster } = clusterWith({}, members);
+  const follower = new Follower(cluster, "n1");
+  const keys = Array.from({ length: 30 }, (_, at) => `k${at}`);
+  // Concurrent writes through different nodes, so that the members report them in different orders.
+  for (const [at, key] of keys.entries())
+    cluster.begin(`n${(at % members) + 1}`, key, "1", () => {}, { id: cluster.id("b", key) });
+  cluster.timeline.run(30_000);
+  const handled: string[] = [];
+  for (let run = 0; run < keys.length / 2; run++) {
+    follower.at = `n${(run % members) + 1}`;
+    const page = follower.page();
+    handled.push(...page.changes.slice(0, 2).map(({ key }) => key));
+    follower.cursor = cursorAfter(page, 1, "");
+  }
+  expect(handled.toSorted()).toEqual(keys.toSorted());
+  expect(follower.drain()).toEqual([]);
 });

@@ -1,4 +1,5 @@
 /** A write takes effect once, also if its retry comes to an owner that has missed the first attempt (I13, I954). */
+import { showStoredStates } from "../cluster.js";
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
@@ -169,6 +170,7 @@ it("an idempotency key stays taken by a write whose outcome is unknown", () => {
 });
 
 it("a write names the write that it replaces, also if only one other owner has that, and answers last", () => {
+  showStoredStates();
   const missed = scene();
   const { cluster, a, b, without } = missed;
   const { context } = without(b, () => valueOf(cluster.put(b, "k", "first", { ...FIRST, w: 1 })));

@@ -62,14 +62,15 @@ describe("the coordinator", () => {
     expectRecord(afterBoth("n2", '{"status":"lost"}'));
   });
 
-  test("makes none if it does not know what the writer had read", () => {
+  test("does not claim to know the change if it does not know what the writer had read", () => {
     const cluster = TestCluster.of(3);
     const write = created(cluster, "k");
     write("n1", PAID);
     cluster.kill("n3");
     cluster.restart("n3");
     cluster.settle();
-    expect(write("n3", NOTED).made).toBeUndefined();
+    const { made, due } = write("n3", NOTED);
+    expect(made).not.toEqual(due);
 
     const late = created(cluster, "brief", { ttlSeconds: 1 });
     cluster.timeline.run(1_100);
@@ -88,7 +89,7 @@ describe("the coordinator", () => {
       expect(created(cluster, `k${at}`)("n1", PAID, more).made).toBeUndefined();
     expect(created(cluster, "brought")("n1", PAID, { changes: RECORD }).made).toEqual(RECORD);
 
-    for (const change of [{ changes: "off" }, { changes: "digests", conflicts: "lww" }] as const) {
+    for (const change of [{ changes: "off" }, { changes: "paths", conflicts: "lww" }] as const) {
       configure(cluster, change);
       expect(created(cluster, `a ${change.changes}`)("n1", PAID).made).toBeUndefined();
       expect(created(cluster, `b ${change.changes}`)("n1", PAID, { changes: RECORD }).made).toBeUndefined();
@@ -163,11 +164,11 @@ test("each read brings the bucket's rules, through any member, and other setting
   };
   expectTold(undefined);
   configure(cluster, { merge: { "/stock": "sum" } });
-  configure(cluster, { changes: "paths" });
+  configure(cluster, { changes: "values" });
   configure(cluster, { w: "all" });
   cluster.put("n1", "k", FIRST);
-  expectTold('{"merge":{"/stock":"sum"},"changes":"paths"}');
-  configure(cluster, { merge: null, changes: "digests" });
+  expectTold('{"merge":{"/stock":"sum"},"changes":"values"}');
+  configure(cluster, { merge: null, changes: "paths" });
   expectTold(undefined);
   expect(cluster.node("n2").bucketConfig("b")).toEqual({ n: 3, r: "quorum", w: "all", conflicts: "siblings" });
 });

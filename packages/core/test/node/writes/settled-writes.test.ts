@@ -77,7 +77,7 @@ describe.each(["plain", "ordered-consistent"] as const)("in a bucket of the kind
     ),
   ])("I954: %s stays without effect when the key has changed", (_, before, value, more, code) => {
     const bucket = new Bucket(kind);
-    if (before !== undefined) bucket.write(before, JSON_TYPE);
+    if (before !== undefined) bucket.write(before, { ...JSON_TYPE, isRestored: true });
     const { first, retry, send } = bucket.write(value, more);
     expect(codeOf(first)).toBe(code);
     if (before === undefined) bucket.write("{}", JSON_TYPE);

@@ -5,9 +5,9 @@ import { seenVersions } from "../../../src/versions/reading/seen-versions.js";
 import { count } from "../../counts.js";
 import { play, Replica, stepsArbitrary } from "../support.js";
 
-it("finds the versions of a read in any states that have them, and never others", () => {
+it("finds the versions of a read in any states that have them, and never others", async () => {
   const outcomes = { assembled: 0, unknown: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(stepsArbitrary(30, 0), fc.array(fc.nat(), { maxLength: 6 }), (steps, picks) => {
       const ticks = { now: 1000 };
       const replicas = [1, 2, 3].map((instance) => new Replica(instance, "siblings", ticks));

@@ -1,7 +1,6 @@
 /** Arbitrary messages of anti-entropy, transfers and reaping. */
 import { reapSteps, reapAnswers } from "../../../src/base/reap-answers.js";
-import fc from "fast-check";
-import type { Stamp } from "../../../src/base/hlc.js";
+import * as fc from "fast-check";
 import { bytes, text, byte, u16, u32, u64, natural, list, state, kind, type ByKind } from "./fields.js";
 
 const of = fc.constantFrom("dot" as const, "ballot" as const, "answer" as const);
@@ -33,16 +32,7 @@ export const backgroundMessages = {
     ),
   }),
   "function-reply": fc.record({ kind: kind("function-reply"), result: bytes(), isRepeat: fc.boolean() }),
-  "find-receipts": fc.record(
-    {
-      kind: kind("find-receipts"),
-      id: bytes(),
-      of,
-      ids: list(bytes()),
-      deletedAt: fc.nat().map((n) => (n + 1) as Stamp),
-    },
-    { requiredKeys: ["kind", "id", "of", "ids"] },
-  ),
+  "find-receipts": fc.record({ kind: kind("find-receipts"), id: bytes(), of, ids: list(bytes()) }),
   "receipts-reply": fc.record(
     {
       kind: kind("receipts-reply"),
@@ -112,7 +102,6 @@ export const backgroundMessages = {
     entries: list(fc.record({ hash: u64, digest: u64 })),
     more: fc.boolean(),
     total: natural,
-    remembered: list(fc.record({ hash: u64, past: bytes() })),
   }),
   weigh: fc.record({ kind: kind("weigh") }),
   weighed: fc.record({

@@ -1,13 +1,14 @@
 /** Arbitrary requests of clients, and their answers. */
 import { documentActions } from "../../../src/base/document-action.js";
 import { putResults } from "../../../src/wire/client-messages.js";
-import fc from "fast-check";
-import { failureCodes, type Failure } from "../../../src/base/failure.js";
+import * as fc from "fast-check";
+import { failureCodes, failureReasons, type Failure } from "../../../src/base/failure.js";
 import type { QuorumArg } from "../../../src/base/quorum-arg.js";
 import { tracedAnswers, tracedQuestions, type Trace, type TracedCall } from "../../../src/base/trace.js";
 import { operationKinds } from "../../../src/base/transaction.js";
 import type { Stamp } from "../../../src/base/hlc.js";
 import type { Message } from "../../../src/wire/messages.js";
+import { READ_ON_REQUEST } from "../../../src/wire/put-messages.js";
 import { bytes, text, sixteen, byte, byte7, u32, u64, natural, optional, list, kind, type ByKind } from "./fields.js";
 
 const setQuorum: fc.Arbitrary<QuorumArg> = fc.oneof(
@@ -55,8 +56,18 @@ export const failure: fc.Arbitrary<Failure> = fc
     retry: fc.option(fc.record({ retryAfterMs: natural })),
     there: fc.option(fc.record({ members: byte })),
     told: fc.option(fc.record({ trace })),
+    why: fc.option(fc.record({ reason: fc.constantFrom(...failureReasons) })),
+    wrong: fc.option(fc.record({ issues: fc.array(fc.record({ path: text, message: text }), { maxLength: 2 }) })),
   })
-  .map(({ counts, retry, there, told, ...rest }) => ({ ...rest, ...counts, ...retry, ...there, ...told }));
+  .map(({ counts, retry, there, told, why, wrong, ...rest }) => ({
+    ...rest,
+    ...counts,
+    ...retry,
+    ...there,
+    ...told,
+    ...why,
+    ...wrong,
+  }));
 
 /** An answer with or without a trace. */
 function told<T extends Message>(answer: fc.Arbitrary<T>): fc.Arbitrary<T> {
@@ -76,7 +87,7 @@ function explained<T extends Message>(command: fc.Arbitrary<T>): fc.Arbitrary<T>
 
 const done = { context: bytes(), needed: byte, received: byte, fallbacks: byte7 };
 
-const got = told(
+export const got = told(
   fc.record({
     kind: kind("got"),
     body: bytes(2_000),
@@ -131,61 +142,37 @@ export const clientMessages = {
         touch: optional(bytes()),
         patch: optional(fc.record({ r: quorum })),
         document: optional(
-          fc
-            .record({
-              action: fc.constantFrom(...documentActions),
-              r: quorum,
-              read: optional(bytes()),
-              hasLost: fc.boolean(),
-              isRemembered: fc.boolean(),
-              isImmediate: optional(fc.constant(true)),
-              only: optional(fc.string()),
-              initial: optional(bytes()),
-              start: optional(bytes()),
-              olderRelease: optional(fc.constantFrom("0.3" as const, "0.4" as const, "0.5" as const)),
-            })
-            // Release 0.3 knows no initial value, and the bytes of a patch or a touch do not name their writer's release.
-            .map((each) => ({
-              ...each,
-              isRemembered: each.isRemembered && each.action !== "patch",
-              isImmediate: each.action === "update" && each.olderRelease !== "0.3" ? each.isImmediate : undefined,
-              initial: each.olderRelease === "0.3" ? undefined : each.initial,
-              start:
-                each.olderRelease === "0.3" || (each.initial !== undefined && each.action !== "update")
-                  ? undefined
-                  : each.start,
-              only: each.initial !== undefined && each.action === "update" ? undefined : each.only,
-              olderRelease: each.action === "patch" || each.action === "touch" ? undefined : each.olderRelease,
-            })),
+          fc.record({
+            action: fc.constantFrom(...documentActions),
+            r: quorum,
+            read: optional(fc.oneof(bytes(), fc.constant(READ_ON_REQUEST))),
+            hasLost: fc.boolean(),
+            isImmediate: optional(fc.constant(true)),
+            only: optional(fc.string()),
+            initial: optional(bytes()),
+            start: optional(bytes()),
+            base: optional(bytes()),
+            attempt: optional(fc.constantFrom("first", "unknown")),
+          }),
         ),
+        resultBytesMax: optional(u32),
         hops: byte7,
       })
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
-      .map((put) =>
-        put.document === undefined ? put : { ...put, changes: undefined, touch: undefined, replacesOwn: undefined },
-      )
-      .map((put) =>
-        (put.patch ?? put.ifMatch ?? put.ifNoneMatch ?? put.keepsValue) === undefined
-          ? put
-          : { ...put, context: new Uint8Array() },
-      )
       .map((put) => (put.value === undefined ? { ...put, contentType: "" } : put)),
   ),
   "put-done": told(
-    fc
-      .record({
-        kind: kind("put-done"),
-        after: optional(fc.record({ kind: kind("got"), body: bytes(), merging: optional(text), ...done })),
-        siblings: natural,
-        value: optional(bytes()),
-        expiresAtMs: optional(natural),
-        version: optional(text),
-        declined: optional(fc.constantFrom("stale", "unconfirmed")),
-        ...done,
-      })
-      .map((answer) => (answer.after === undefined ? { ...answer, declined: undefined } : answer)),
+    fc.record({
+      kind: kind("put-done"),
+      after: optional(fc.record({ kind: kind("got"), body: bytes(), merging: optional(text), ...done })),
+      siblings: natural,
+      value: optional(bytes()),
+      expiresAtMs: optional(natural),
+      version: optional(text),
+      ...done,
+    }),
   ),
   failed: fc.record({ kind: kind("failed"), failure }),
   ping: fc.record({ kind: kind("ping") }),
@@ -207,7 +194,7 @@ export const clientMessages = {
     bucket: text,
     limit: natural,
     cursor: text,
-    deletes: fc.constant(true),
+    deletes: optional(fc.constant(true)),
   }),
   "client-conflicts-listed": fc.record({
     kind: kind("client-conflicts-listed"),
@@ -293,6 +280,7 @@ export const clientMessages = {
   }),
   "client-find": fc.record({
     kind: kind("client-find"),
+    isCount: optional(fc.constant(true)),
     bucket: text,
     index: text,
     key: optional(text),
@@ -309,6 +297,7 @@ export const clientMessages = {
   }),
   "client-range": fc.record({
     kind: kind("client-range"),
+    isCount: optional(fc.constant(true)),
     bucket: text,
     key: text,
     prefix: text,
@@ -324,6 +313,7 @@ export const clientMessages = {
     cursor: text,
     items: list(fc.record({ sort: text, got })),
   }),
+  "client-counted": fc.record({ kind: kind("client-counted"), count: natural, cursor: text }),
   "client-watch": fc.record({
     kind: kind("client-watch"),
     bucket: text,
@@ -334,6 +324,7 @@ export const clientMessages = {
   }),
   "client-watched": fc.record({
     kind: kind("client-watched"),
+    cursors: optional(list(text)),
     isReset: fc.boolean(),
     cursor: text,
     changes: list(fc.record({ key: text, sort: optional(text), got })),

@@ -1,6 +1,6 @@
 /** Arbitrary messages by which members greet each other, join, agree on owners and report on themselves. */
 import { startAnswers } from "../../../src/wire/start-messages.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { faultKinds } from "../../../src/base/failure.js";
 import { bytes, text, sixteen, byte, u16, u32, u48, u64, natural, list, kind, type ByKind } from "./fields.js";
 

@@ -1,5 +1,5 @@
 /** Arbitrary values for the fields of messages, with the edges of their encodings. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { MessageKind, MessageOf } from "../../../src/wire/messages.js";
 
 export type ByKind = { readonly [K in MessageKind]: fc.Arbitrary<MessageOf<K>> };

@@ -1,10 +1,10 @@
 /** What members say to each other on behalf of a link. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { replicaStatuses } from "../../../src/wire/shared/statuses.js";
 import { bytes, kind, list, natural, state, text, u32, u48, u64 } from "./fields.js";
 
-const number = fc.bigInt({ min: 0n, max: 2n ** 80n - 1n });
-const cursor = fc.record({
+export const number = fc.bigInt({ min: 0n, max: 2n ** 80n - 1n });
+export const cursor = fc.record({
   instance: u48,
   bucket: text,
   pass: u32,
@@ -14,6 +14,7 @@ const cursor = fc.record({
   count: u32,
 });
 const entry = fc.record({ number, id: bytes(), digest: u64, bytes: u32 });
+export const page = fc.record({ entries: list(entry), hasMore: fc.boolean(), keys: u32 });
 const of = { link: text, shape: u64 };
 
 export const linkMessages = {
@@ -28,7 +29,7 @@ export const linkMessages = {
   "link-feed-said": fc.record({
     kind: kind("link-feed-said"),
     verdict: fc.constantFrom("fits", "ahead", "behind"),
-    pages: list(fc.record({ entries: list(entry), hasMore: fc.boolean(), keys: u32 })),
+    pages: list(page),
     end: number,
     mark: u48,
     waitedMs: u48,

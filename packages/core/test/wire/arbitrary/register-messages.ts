@@ -1,5 +1,5 @@
 /** Arbitrary messages about the registers of consistent buckets, and about their streams. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytes, text, u16, u32, u64, natural, optional, list, state, ballot, kind, type ByKind } from "./fields.js";
 import { failure } from "./client-messages.js";
 
@@ -42,12 +42,6 @@ export const registerMessages = {
       fc.record({ kind: fc.constantFrom("refused", "failed", "outranked"), failure }),
       fc.record({ kind: fc.constant("elsewhere"), proposer: text }),
     ),
-  }),
-  archive: fc.record({ kind: kind("archive"), id: bytes(), upTo: ballot }),
-  "archive-said": fc.record({
-    kind: kind("archive-said"),
-    receipts: bytes(),
-    horizon: optional(fc.record({ ballot, atSeconds: u32, agoMs: natural })),
   }),
   result: fc.record({ kind: kind("result"), id: bytes(), ballot }),
   "result-said": fc.record({ kind: kind("result-said"), result: bytes() }),

@@ -1,14 +1,11 @@
 /** Arbitrary messages by which a member reads, writes, lists and watches the keys of another one. */
-import fc from "fast-check";
-import type { Stamp } from "../../../src/base/hlc.js";
-import { encodePast, type PastOperation } from "../../../src/versions/past-operation.js";
+import * as fc from "fast-check";
+import { PAST_KINDS } from "../../../src/wire/history-messages.js";
 import { conflictOrders, conflictScopes } from "../../../src/wire/messages.js";
 import { replicaStatuses, storedStatuses } from "../../../src/wire/shared/statuses.js";
 import {
-  U32,
   bytes,
   text,
-  sixteen,
   u16,
   u32,
   u48,
@@ -25,16 +22,7 @@ import {
 const replicaStatus = fc.constantFrom(...replicaStatuses);
 const storedStatus = fc.constantFrom(...storedStatuses);
 
-const pastOperation: fc.Arbitrary<PastOperation> = fc.record({
-  operation: fc.record({ id: sixteen, check: u64 }),
-  dot: fc.record({
-    actor: fc.record({ instance: u48, boot: u32, birth: u32, chain: u16 }),
-    n: fc.integer({ min: 1, max: U32 }),
-  }),
-  stamp: fc.nat().map((value) => value as Stamp),
-});
 const byRecord = { epoch: natural, phase: fc.constantFrom(1 as const, 2 as const, 3 as const) };
-const pageStatus = fc.constantFrom("ok" as const, "unknown" as const);
 
 const notices = list(
   fc.record({
@@ -89,21 +77,6 @@ export const replicaMessages = {
   }),
   stores: fc.record({ kind: kind("stores"), states: list(fc.record({ ...state, ...byRecord })) }),
   "stores-said": fc.record({ kind: kind("stores-said"), statuses: list(storedStatus) }),
-  list: fc.record({
-    kind: kind("list"),
-    epoch: natural,
-    partition: u16,
-    prefix: bytes(),
-    fromHash: u64,
-    afterId: bytes(),
-    limit: natural,
-  }),
-  listed: fc.record({
-    kind: kind("listed"),
-    status: pageStatus,
-    keys: list(fc.record({ id: bytes(), digest: u64, live: natural })),
-    more: fc.boolean(),
-  }),
   inventory: fc.record({ kind: kind("inventory") }),
   inventoried: fc.record({
     kind: kind("inventoried"),
@@ -112,7 +85,7 @@ export const replicaMessages = {
   }),
   conflicts: fc.record({
     kind: kind("conflicts"),
-    merges: fc.boolean(),
+    merges: optional(fc.boolean()),
     bucket: text,
     order: fc.constantFrom(...conflictOrders),
     deletes: fc.boolean(),
@@ -125,10 +98,12 @@ export const replicaMessages = {
   }),
   "conflicts-listed": fc.record({
     kind: kind("conflicts-listed"),
-    leftOut: fc.record({
-      others: list(fc.record({ partition: u16, count: natural })),
-      unchecked: list(fc.record({ partition: u16, count: natural })),
-    }),
+    leftOut: optional(
+      fc.record({
+        others: list(fc.record({ partition: u16, count: natural })),
+        unchecked: list(fc.record({ partition: u16, count: natural })),
+      }),
+    ),
     more: fc.boolean(),
     counts: list(fc.record({ partition: u16, count: natural })),
     conflicts: list(
@@ -143,10 +118,21 @@ export const replicaMessages = {
       }),
     ),
   }),
-  recall: fc.record({ kind: kind("recall"), id: bytes(), operationId: bytes() }),
-  recalled: fc.record({ kind: kind("recalled"), operations: list(pastOperation).map(encodePast) }),
   "store-hint": fc.record({ kind: kind("store-hint"), id: bytes(), body: bytes(2_000), name: text, instance: u48 }),
   settle: fc.record({ kind: kind("settle"), id: bytes() }),
+  history: fc.record({
+    kind: kind("history"),
+    of: fc.constantFrom(...PAST_KINDS),
+    hash: u64,
+    check: fc.uint8Array({ minLength: 16, maxLength: 16 }),
+  }),
+  "ask-purges": fc.record({ kind: kind("ask-purges"), boot: u48, count: u48 }),
+  purges: fc.record({
+    kind: kind("purges"),
+    boot: u48,
+    count: u48,
+    purges: fc.array(fc.record({ hash: u64, prefix: bytes(), stamp: u48 }), { maxLength: 4 }),
+  }),
   peek: fc.record({ kind: kind("peek"), id: bytes() }),
   range: fc.record({
     kind: kind("range"),

@@ -15,12 +15,14 @@ import {
   rightsToFind,
   rightsToWatch,
   scopeOf,
+  subscriptionRequestOf,
   withWriterOf,
   type Authorizer,
   type GetCommand,
   type Keys,
   type Needs,
   type NodeApi,
+  type Outcome,
   type Primitives,
   type PutCommand,
   type Refusal,
@@ -83,6 +85,18 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
         const guarded = (run: () => void): void =>
           guard(rightsToWatch(query), query.bucket, keysToWatch(query), reply, run);
         guarded(() => api.watches.watch(query, (outcome) => guarded(() => reply(outcome)), hangup));
+      },
+    },
+    subscriptions: {
+      serve: (request, reply, hangup) => {
+        const check = (): Outcome<typeof request> => subscriptionRequestOf(access.identify({ token }), request);
+        const passed = check();
+        if (!passed.ok) return reply(passed);
+        const answer: typeof reply = (outcome) => {
+          const still = check();
+          reply(still.ok ? outcome : still);
+        };
+        api.subscriptions.serve(passed.value, answer, hangup);
       },
     },
     listKeys: (query, timeoutMs, reply) => {

@@ -1,5 +1,5 @@
 /** The option `links` of `open`, with the checks that need no data folder. */
-import { warnOfUnknown } from "@kvorum/client/internal";
+import { refuseUnknown } from "@kvorum/client/internal";
 import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, linkPrefixProblem } from "@kvorum/core";
 import type { StandingOrder } from "@kvorum/core";
 import { checkLinkTarget } from "../../network/links/target.js";
@@ -68,7 +68,7 @@ function orderOf(name: string, given: unknown, isNodeInsecure: boolean): Standin
   const misnamed = linkNameProblem(name);
   if (misnamed !== undefined) throw new ConfigError(`links: ${misnamed}`);
   if (!isObject(given)) throw new ConfigError(`links.${name} must be an object with to, token and buckets`);
-  warnOfUnknown("a link of open()", given, Object.keys(shapes));
+  refuseUnknown("a link of open()", given, Object.keys(shapes));
   for (const [option, [words, fits]] of Object.entries(shapes))
     if (!fits(Reflect.get(given, option))) throw new ConfigError(`links.${name}.${option} must be ${words}`);
 

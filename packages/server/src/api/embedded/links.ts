@@ -1,6 +1,6 @@
 /** `kv.links`: the status of an embedded node's links, and what an operator would do with `kvorum link`. */
 import type { Duration } from "@kvorum/client";
-import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, warnOfUnknown } from "@kvorum/client/internal";
+import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, refuseUnknown } from "@kvorum/client/internal";
 import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
 import type { LinkAccess } from "./link-access.js";
 
@@ -95,7 +95,7 @@ function stateText({ name, state, reason }: LinkStatus): string {
 function checkCall(call: string, name: unknown, options: unknown, known: readonly string[]): void {
   if (typeof name !== "string") throw badCall(call, "the name of a link");
   if (typeof options !== "object" || options === null) throw badCall(call, `options as { ${known.join(", ")} }`);
-  warnOfUnknown(`links.${call}()`, options, known);
+  refuseUnknown(`links.${call}()`, options, known);
 }
 
 function badCall(call: string, what: string): ValidationError {

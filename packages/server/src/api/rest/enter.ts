@@ -5,13 +5,16 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { distrustOf } from "@kvorum/client/internal";
 import { DISTRUSTED, everyone, refusalOf, refusalText, type Caller } from "@kvorum/core";
+import { closest } from "@kvorum/core/checks";
 import { begin } from "../../network/http/exchange.js";
 import type { CorsRules } from "../../network/http/origins.js";
+import { OFFSET_HEADER, SNAPSHOT_HEADER } from "./backups/snapshots.js";
 import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type RestContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf, keyOf } from "./parameters.js";
+import { createsBucket } from "./keys/conditions.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import type { Reach, Route } from "./routes.js";
 import { parseTarget } from "./target.js";
@@ -30,6 +33,13 @@ const CORS: CorsRules = {
   answerHeaders:
     "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Kvorum-Warning, Retry-After, WWW-Authenticate, X-Request-Id",
 };
+
+/** Kvorum's own request headers, by their names in lower case. */
+const OWN_HEADERS = new Map(
+  [...CORS.requestHeaders.split(", "), "Kvorum-Path", SNAPSHOT_HEADER, OFFSET_HEADER]
+    .filter((name) => name.startsWith("Kvorum-"))
+    .map((name) => [name.toLowerCase(), name]),
+);
 
 /** Runs `step` like {@link begin}, if the request is allowed. */
 export function enter(
@@ -70,7 +80,20 @@ function check(exchange: Exchange, entry: RouteFacts, isOfKey: boolean, isConfir
   authorize(exchange, entry, isConfirmed);
   refuseChangedPath(request);
   refuseDate(request);
-  if (!isOfKey && operation !== "transaction" && operation !== "batch") refuseConditions(request);
+  refuseUnknownHeaders(request);
+  if (!isOfKey && operation !== "transaction" && operation !== "batch" && !createsBucket(operation, request))
+    refuseConditions(request);
+}
+
+/** A write that ignored a misspelled header could keep a value for ever, or replace another one (I1735). */
+function refuseUnknownHeaders({ method, headers }: IncomingMessage): void {
+  if (method === "GET" || method === "HEAD") return;
+  for (const name in headers) {
+    if (!(name.startsWith("kvorum") || name.startsWith("x-kvorum")) || OWN_HEADERS.has(name)) continue;
+    const known = [...OWN_HEADERS.values()];
+    const meant = closest(name.replace(/^x-/, ""), known) ?? `one of ${known.join(", ")}`;
+    throw new ProblemError("bad-parameter", `unknown header ${name.slice(0, TARGET_SHOWN)}; did you mean ${meant}?`);
+  }
 }
 
 /** No route can make a change depend on a date (I382). Beside `If-Match` the date does not count (RFC 9110 §13.1.4). */

@@ -30,6 +30,7 @@ import { parseTarget } from "./target.js";
 import type { TableDefinition } from "../../dynamodb/model/tables/definition.js";
 import { withWeakTagNamed } from "./keys/conditions.js";
 import type { UpdateAttempts } from "./keys/update-attempts.js";
+import type { Saves } from "./conflicts/saves.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
@@ -66,6 +67,7 @@ export interface RestContext extends HttpContext {
   /** The open requests of watchers. */
   readonly watching: Set<Exchange>;
   readonly updateAttempts: UpdateAttempts;
+  readonly saves: Saves;
   readonly events: { open(exchange: Exchange): void };
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;

@@ -1,5 +1,7 @@
 /** Reads and checks the parameters of requests: names, quorums, timeouts and page sizes. */
 import {
+  limits,
+  quote,
   bucketProblem,
   keyNamesProblem,
   keyProblem,
@@ -7,7 +9,7 @@ import {
   parseDuration,
   parseQuorumArg,
 } from "@kvorum/core";
-import type { KeyNames, QuorumArg } from "@kvorum/core";
+import type { KeyNames, PurgeScope, QuorumArg } from "@kvorum/core";
 import type { RestContext, Exchange } from "./exchange.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
@@ -26,12 +28,21 @@ export interface QuorumParameters {
   readonly siblings: SiblingsAnswer;
   /** Refuse a PUT of a document that has missed a version, instead of merging it. */
   readonly rebase: boolean;
+  /** For an update that asks for its turn: how long it has been losing races. */
+  readonly lostForMs: number | undefined;
+  readonly touch: boolean;
+  readonly restore: boolean;
+  /** Whose history a DELETE erases. */
+  readonly purge: PurgeScope | undefined;
   readonly timeoutMs: number;
 }
 
 const PLACE_OF_BUCKET = 3;
 const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain", "siblings"] as const;
-const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase"] as const;
+const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase", "lostFor", "restore"] as const;
+const PATCH_PARAMETERS = [...WRITE_PARAMETERS, "touch"] as const;
+const DELETE_PARAMETERS = [...WRITE_PARAMETERS, "purge"] as const;
+const PURGE_SCOPES = { false: undefined, true: "key", prefix: "prefix" } as const;
 const READ_PARAMETERS = [...WRITE_PARAMETERS, "local"] as const;
 export const siblingsAnswers = ["all", "merge", "document", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
@@ -99,10 +110,14 @@ export function quorumParametersOf(
   bucket: string,
   isRead: boolean,
 ): QuorumParameters {
-  const known = isRead ? READ_PARAMETERS : exchange.operation === "put" ? PUT_PARAMETERS : WRITE_PARAMETERS;
-  const query = parseQuery(target.query, known);
+  const { operation } = exchange;
+  const ofWrite = operation === "put" ? PUT_PARAMETERS : operation === "delete" ? DELETE_PARAMETERS : PATCH_PARAMETERS;
+  const query = parseQuery(target.query, isRead ? [...READ_PARAMETERS, "lostFor"] : ofWrite);
   checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
+  // A turn makes other writers wait.
+  if (quorum.lostForMs !== undefined)
+    exchange.needs("write", bucket, "/v1/kv/:bucket/:key", { key: keyNamesOf(exchange.api, target).key });
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
   if (isRead || quorum.siblings === "document") return quorum;
   if (quorum.rebase) throw new ProblemError("bad-parameter", "rebase=true needs siblings=document");
@@ -130,8 +145,17 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
     explain: flag(query, "explain", false),
     siblings: oneOf(query, "siblings", siblingsAnswers, "all"),
     rebase: flag(query, "rebase", false),
+    lostForMs: query.has("lostFor") ? wholeNumber(query, "lostFor", { least: 0, most: 600_000, unless: 0 }) : undefined,
+    touch: flag(query, "touch", false),
+    restore: isRestore(exchange, query, bucket),
+    purge: PURGE_SCOPES[oneOf(query, "purge", ["false", "true", "prefix"], "false")],
     timeoutMs: timeoutOf(exchange, query),
   };
+}
+
+/** Only a caller that could remove the bucket's schema may pass it by. For others, the parameter has no effect. */
+export function isRestore({ caller }: Exchange, query: Query, bucket: string): boolean {
+  return flag(query, "restore", false) && caller.may("configure", bucket);
 }
 
 /** What is left of the request's timeout. */
@@ -209,4 +233,12 @@ export function flag(query: Query, name: string, unless: boolean): boolean {
   if (text === undefined) return unless;
   if (text === "true" || text === "false") return text === "true";
   throw new ProblemError("bad-parameter", `${name} is true or false, not ${JSON.stringify(text)}`);
+}
+
+/** A field of a JSON body that is a number of seconds, or a duration. */
+export function msOfSeconds(name: string, given: number | string): number {
+  const ms = typeof given === "number" || /^\d+$/.test(given) ? Number(given) * 1_000 : parseDuration(given);
+  if (ms !== undefined && ms <= limits.ttlSecondsMax * 1_000) return Math.round(ms);
+  const detail = `${name} takes a duration such as 7d, or at most ${limits.ttlSecondsMax} seconds; not ${quote(String(given))}`;
+  throw new ProblemError("bad-parameter", detail);
 }

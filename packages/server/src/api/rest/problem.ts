@@ -10,6 +10,7 @@ import { jsonBytes } from "../../values/json-pieces.js";
 export type ProblemName =
   | FailureCode
   | "changed-since"
+  | "context-used"
   | "headers-too-large"
   | "internal"
   | "malformed-request"
@@ -33,7 +34,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "storage-full": { status: 507, title: "Too many replicas of the key are out of disk space" },
   "quorum-not-met": { status: 503, title: "Too few replicas responded in time" },
   "idempotency-mismatch": { status: 422, title: "The idempotency key belongs to another write" },
-  exists: { status: 412, title: "The key already has a value" },
+  exists: { status: 412, title: "The key already has a value, or the bucket exists" },
+  "context-used": { status: 409, title: "A different save has already used this context" },
   "condition-failed": { status: 412, title: "The key does not have the version that the write requires" },
   "outcome-unknown": { status: 409, title: "The outcome of the write's first attempt is no longer known" },
   "too-many-siblings": { status: 409, title: "The key has too many siblings for a write without a context" },
@@ -60,6 +62,8 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "not-supported": { status: 501, title: "This node does not support the operation" },
   siblings: { status: 409, title: "The key has concurrent versions (siblings)" },
   "kind-fixed": { status: 409, title: "This type of bucket does not support the operation" },
+  "subscription-ended": { status: 410, title: "The subscription has ended" },
+  "bad-value": { status: 422, title: "The bucket does not allow this value" },
   unpatchable: { status: 422, title: "The patch cannot be applied to the key's value" },
   "transaction-conflict": { status: 409, title: "Other transactions held the keys for too long" },
   "unsupported-media-type": { status: 415, title: "The Content-Type is not a supported patch format" },
@@ -140,6 +144,7 @@ export function problemDocument(
   if (problem.received !== undefined) document["received"] = problem.received;
   if (problem.members !== undefined) document["members"] = problem.members;
   if (problem.failed !== undefined) document["failed"] = problem.failed;
+  if (problem.issues !== undefined) document["issues"] = problem.issues;
   if (problem.paths !== undefined) document["paths"] = problem.paths;
   if (problem.trace !== undefined) document["trace"] = problem.trace;
   return Object.assign(document, problem.current);

@@ -5,7 +5,7 @@ import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin 
 import type { HttpContext } from "../../network/http/context.js";
 import type { HttpApi } from "../../network/http/server.js";
 import { refuseWrongPort } from "../../network/http/wrong-port.js";
-import { forgetBucket } from "../../conflicts/deleted-bucket.js";
+import { forgetBucket, PurgedKeys } from "../../conflicts/erasing.js";
 import { NodeKeys } from "../../conflicts/node-keys.js";
 import { addApiMetrics } from "../../observability/metrics/api-metrics.js";
 import { MEMORY_TOPIC } from "../../observability/memory-risk.js";
@@ -42,7 +42,9 @@ import { tokenRoutes } from "./tokens/routes.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { transactionRoutes } from "./transactions/routes.js";
 import { trafficRoutes } from "./traffic/routes.js";
+import { subscriptionRoutes } from "./subscriptions/routes.js";
 import { watchRoutes } from "./watch/routes.js";
+import { Saves } from "./conflicts/saves.js";
 
 export interface RestApiOptions {
   readonly node: NodeApi;
@@ -76,6 +78,7 @@ export const routes: readonly Route[] = [
   ...listRoutes,
   ...indexRoutes,
   ...watchRoutes,
+  ...subscriptionRoutes,
   ...conflictRoutes,
   ...bucketRoutes,
   ...tableRoutes,
@@ -118,6 +121,11 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
       .catch((error: unknown) => log("warn", "the resolution history still names a deleted bucket", about(error)))
       .finally(done);
   };
+  const purgedKeys = new PurgedKeys(
+    new NodeKeys({ node, primitives, clock, log, timeoutMs: limits.requestTimeoutMs }),
+    (error) => log("warn", "a purge may have left a key's copy for undo; repeat the purge", { why: String(error) }),
+  );
+  node.afterPurge = (purged) => purgedKeys.add(purged);
   const api: RestContext = {
     ...http,
     metrics,
@@ -128,6 +136,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     ruleCheck: new RuleCheck(primitives.text, () => clock.monotonicMs()),
     watching: new Set(),
     updateAttempts: new UpdateAttempts(),
+    saves: new Saves(),
     snapshots,
     tables: options.tables,
     linkTransport: options.linkTransport,

@@ -64,7 +64,7 @@ const backup = z.strictObject({
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /** From format 2 on. */
   partitions: z.array(partitionGroup).optional(),
-  /** Whether the snapshots fit together, by a cut (I501) or a pause (I487). From format 2 on. */
+  /** Whether the snapshots show one moment (I501). Earlier releases paused the members for that. From format 2 on. */
   paused: z.boolean().optional(),
 });
 

@@ -24,13 +24,12 @@ import {
 } from "./catalog.js";
 import { HeldFiles } from "./held-files.js";
 import { Meter } from "./meter.js";
-import { pauseAll, type Pausable, type Resume } from "./pause.js";
 import { orderOf, Place, type Judged, type Trouble } from "./place.js";
 import { listNotes, removeNote, writeNote, type Note } from "./running.js";
 import type { BackupStore } from "./store.js";
 
 /** A member of the cluster, as the backup sees it. */
-export interface BackupSource extends Pausable {
+export interface BackupSource {
   readonly name: string;
   /** Why it can't be asked; undefined if it can. */
   readonly away: string | undefined;
@@ -44,8 +43,8 @@ export interface BackupOptions {
   /** The member that answered at `--url`. */
   readonly via?: string;
   readonly members: readonly BackupSource[];
-  /** Lets the members take snapshots of one moment. Without a cut, they are paused while they take them. */
-  readonly cut?: () => Promise<CutView | undefined>;
+  /** Lets the members take snapshots of one moment. If that fails, each takes its own, and the backup is torn. */
+  readonly cut: () => Promise<CutView>;
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
   readonly partitions: readonly PartitionGroup[];
@@ -179,19 +178,17 @@ async function receiveAll(
   backup: string,
   usable: HeldByMember,
 ): Promise<Pick<Backup, "members" | "missing" | "paused">> {
-  const cut = await takeCut?.();
+  const cut = await takeCut().catch((error: unknown) => {
+    if (canRepeat) throw new MissedMomentError(`the members took no snapshots together: ${(error as Error).message}`);
+    return undefined;
+  });
   const missing = cut === undefined ? [] : leftOutOf(cut, members);
   if (canRepeat && missing[0] !== undefined) throw new MissedMomentError(`${missing[0].name}: ${missing[0].why}`);
   if (canRepeat && cut?.consistent === false)
     throw new MissedMomentError("a running member took no part in the snapshots");
-  const resume: Resume = cut
-    ? async () => cut.consistent
-    : await pauseAll(members.filter(({ away }) => away === undefined));
-  const snapshots: Promise<unknown>[] = [];
   const startedMs = performance.now();
-  const missed = new AbortController();
   let unwritable: UnwritableError | undefined;
-  const receiving = Promise.all(
+  const received = await Promise.all(
     members.map(async (member, place) => {
       const { name, away } = member;
       if (away !== undefined) return void missing.push({ name, why: away });
@@ -199,11 +196,9 @@ async function receiveAll(
       const held = usable.get(name) ?? HeldFiles.none;
       const folder = `${FILES_FOLDER}${backup}/${place + 1}-${name.replaceAll(/[^A-Za-z0-9._-]/g, "_")}/`;
       try {
-        const snapshot = member.snapshot(held.told, cut?.id);
-        snapshots.push(snapshot);
-        const stream = await snapshot;
+        const stream = await member.snapshot(held.told, cut?.id);
         if (performance.now() - startedMs > SPREAD_MS_MAX) throw new Error("its snapshot came too late");
-        return { name, files: await receive(until(missed.signal, stream), { store, folder, held, recipients }) };
+        return { name, files: await receive(stream, { store, folder, held, recipients }) };
       } catch (error) {
         if (error instanceof UnwritableError) unwritable = error;
         missing.push({ name, why: (error as Error).message });
@@ -213,26 +208,12 @@ async function receiveAll(
       }
     }),
   );
-  const paused = await Promise.allSettled(snapshots).then(resume);
-  if (!paused && canRepeat) missed.abort();
-  const received = await receiving;
-  if (missed.signal.aborted) {
-    await removeFolder(store, `${FILES_FOLDER}${backup}/`);
-    throw new MissedMomentError("not all running members were paused during the snapshots");
-  }
   const complete = received.filter((member) => member !== undefined);
-  if (complete.length > 0) return { members: complete, missing, paused };
+  if (complete.length > 0) return { members: complete, missing, paused: cut?.consistent === true };
   if (unwritable !== undefined) throw unwritable;
   throw new NoBackupError(
     `no member could be backed up: ${missing.map(({ name, why }) => `${name}: ${why}`).join("; ")}`,
   );
-}
-
-async function* until(signal: AbortSignal, stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of stream) {
-    signal.throwIfAborted();
-    yield chunk;
-  }
 }
 
 async function removeFolder(store: BackupStore, folder: string): Promise<void> {

@@ -34,6 +34,7 @@ import {
 import { holderOf } from "../../storage/data-folder/holder.js";
 import { lockFile } from "../../storage/data-folder/kernel-lock.js";
 import { keepOwner, makePrivateFolder } from "../../storage/data-folder/owner.js";
+import { orderRevocation } from "../../storage/data-folder/restored-tokens.js";
 import { openLmdb } from "../../storage/lmdb-storage.js";
 import { migrateFolder } from "../../storage/migration/migrate-folder.js";
 import { openLogStorage } from "../../storage/open-log-storage.js";
@@ -140,6 +141,7 @@ async function makeFolder(
     } finally {
       await closed(storage);
     }
+    if (newCluster !== undefined) await orderRevocation(target, []);
     isDone = true;
     return { ...restored, data: target, mode: newCluster === undefined ? "member" : "new-cluster" };
   } finally {

@@ -15,7 +15,7 @@ import { formatBytes, plural, printable } from "../output.js";
 import { chosen, fetched, type ChoiceOptions } from "./restore.js";
 import { patiently, withScratchCluster } from "./scratch-cluster.js";
 import { inScratch } from "./scratch.js";
-import { tellTokens } from "./tokens.js";
+import { settleTokens } from "./tokens.js";
 
 interface Member {
   readonly name: string;
@@ -45,7 +45,7 @@ export async function rehearsed(
       const { keys, bytes, damagedRecords, damagedFacts, problems } = await checkFolder(data);
       members.push({ name, keys, bytes, damages: damagedRecords.length + damagedFacts.length + problems.length });
     }
-    tokens = await tellTokens(cli, restored);
+    tokens = await settleTokens(cli, restored);
     // Counting is repeated: for a moment after it has settled, a member may still refuse to list a partition.
     return await withScratchCluster(cli, restored, found.backup.at, (api) => patiently(cli, () => counted(cli, api)));
   };

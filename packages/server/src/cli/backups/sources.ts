@@ -2,12 +2,10 @@
  * Finds the members to back up. Each is asked who it is and whom it knows: another node may have a member's address by
  * now, and the member at `--url` may not have heard of one that has joined.
  */
-import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";
 import type { Held } from "../../api/rest/backups/snapshots.js";
 import { partitionGroups } from "../../backups/cluster/coverage.js";
-import type { Resume } from "../../backups/cluster/pause.js";
 import type { BackupOptions, BackupSource } from "../../backups/cluster/take-backup.js";
 import { KvorumApi } from "../api.js";
 import { CliError, messageOf } from "../exit.js";
@@ -40,7 +38,6 @@ export async function sourcesOf(
       sources.set(name, {
         name,
         away,
-        pause: async () => (hasPauses(views.get(name)) ? await pause(connect(member), views) : async () => true),
         snapshot: (held, cut) => snapshotOf(connect(member), held, cut),
       });
     }
@@ -50,15 +47,12 @@ export async function sourcesOf(
   const transfers = [...views.values()].flatMap((view) => view.transfers);
   const filling = new Set(transfers.map(({ to, partition }) => `${partition} ${to}`));
   const partitions = partitionGroups(ring.partitions, (name, partition) => !filling.has(`${partition} ${name}`));
-  const cut = (): Promise<CutView | undefined> => cutAt(new KvorumApi(api.http.toMember(via, api.http.url)));
+  const cut = (): Promise<CutView> => cutAt(new KvorumApi(api.http.toMember(via, api.http.url)));
   return { cluster, via, members: [...sources.values()], partitions, cut };
 }
 
-/** Undefined if a member's release knows no cuts. After any other failure, too, a pause may still give a good backup. */
-async function cutAt(api: KvorumApi): Promise<CutView | undefined> {
-  const cut = await api.backupCut().catch(() => undefined);
-  api.http.close();
-  return cut;
+function cutAt(api: KvorumApi): Promise<CutView> {
+  return api.backupCut().finally(() => api.http.close());
 }
 
 /** The member's own view of the cluster, or why it can't be backed up. */
@@ -83,41 +77,14 @@ async function viewOf(
   }
 }
 
-/** A member of version 0.1.0 has no pauses, and no transactions or streams either. The oldest release tells no version. */
-function hasPauses(own: ClusterView | undefined): boolean {
-  const version = own?.members.find(({ name }) => name === own.node)?.version;
-  return (version ?? "0.1.0") !== "0.1.0";
-}
-
-/** `asked` has the members that are backed up. Any other one that runs has not been paused, and may have committed. */
-async function pause(api: KvorumApi, asked: ReadonlyMap<string, unknown>): Promise<Resume> {
-  const name = randomUUID();
-  await api.backupPause("PUT", name).catch((error: unknown) => {
-    api.http.close();
-    throw error;
-  });
-  return async () => {
-    try {
-      if (!(await api.backupPause("DELETE", name))) return false;
-      // Asked anew, because a member may have started or joined since the list was made.
-      const { members } = await api.cluster();
-      return members.every((member) => member.status === "down" || asked.has(member.name));
-    } finally {
-      api.http.close();
-    }
-  };
-}
-
 /** The connection is closed when the stream ends. */
 async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {
     try {
       return await api.backup(held, cut);
     } catch (error) {
-      // The oldest release has only GET, and always sends all files.
-      if (error instanceof CliError && error.problem.status === 405) return await api.backup();
-      // A member of 0.3.0 refuses the field, and one with a small limit on values may refuse the size. They send whole files.
-      if (error instanceof CliError && [400, 413].includes(error.problem.status ?? 0) && held.pieces !== undefined)
+      // A member with a small limit on values may refuse the list of pieces for its size. It then sends whole files.
+      if (error instanceof CliError && error.problem.status === 413 && held.pieces !== undefined)
         return await snapshotOf(api, { have: held.have }, cut);
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";
       if (isBusy && performance.now() < endMs) continue;

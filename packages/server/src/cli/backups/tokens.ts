@@ -1,8 +1,9 @@
-/** Tells the operator which tokens a restore brings back (I1175). */
+/** Lists the tokens in restored data directories, and keeps those valid that the operator has named (I1175). */
 import { join } from "node:path";
 import { restoredTokens, type RestoredToken } from "@kvorum/core";
 import { createPrimitives, factsOf, LOG_FOLDER } from "../../storage/offline/log-folder.js";
 import { readFormat } from "../../storage/data-folder/format-file.js";
+import { orderRevocation } from "../../storage/data-folder/restored-tokens.js";
 import { readMeta } from "../../storage/open-storage.js";
 import type { Restored } from "../../backups/node/restore-folder.js";
 import type { Cli } from "../cli.js";
@@ -10,8 +11,55 @@ import { plural, printable } from "../output.js";
 
 const KINDS = { access: "token", join: "join token", link: "link" };
 
-/** Names them on stderr, also with `--json`, and returns them. A member that returns to its cluster has none. */
-export async function tellTokens(cli: Cli, restored: readonly Restored[]): Promise<readonly RestoredToken[]> {
+export interface TokenFate extends RestoredToken {
+  /** Whether the restored cluster accepts the token. */
+  readonly kept: boolean;
+}
+
+/**
+ * Names the tokens on stderr, also with `--json`, and returns them. A member that returns to its cluster has none.
+ * `keep` has the names or IDs from `--keep-tokens`.
+ */
+export async function settleTokens(
+  cli: Cli,
+  restored: readonly Restored[],
+  keep: readonly string[] = [],
+): Promise<TokenFate[]> {
+  const isNamed = ({ name, id = "" }: RestoredToken): boolean => [name, id, "all"].some((each) => keep.includes(each));
+  const tokens = (await tokensIn(cli, restored)).map((token) => ({
+    ...token,
+    kept: token.kind === "link" || isNamed(token),
+  }));
+  const kept = tokens.filter((token) => token.kept);
+  const revoked = tokens.filter((token) => !token.kept);
+  for (const { data, mode } of restored)
+    if (mode === "new-cluster")
+      await orderRevocation(
+        data,
+        kept.flatMap(({ id }) => id ?? []),
+      );
+  for (const each of keep) {
+    if (each !== "all" && !tokens.some(({ name, id }) => each === name || each === id))
+      cli.say(printable(`warning: --keep-tokens names ${each}, which is no token of this backup`));
+  }
+  if (revoked.length > 0) {
+    cli.say(
+      `the backup cannot know which tokens were revoked since, so the restored cluster revokes ${plural(revoked.length, "token")}; ` +
+        "--keep-tokens keeps some or all. If no administrator's token is left, each node writes one to its file admin-token",
+    );
+    for (const { kind, name } of revoked) cli.say(printable(`  ${KINDS[kind]} ${name}`));
+  }
+  if (kept.length > 0) {
+    cli.say(
+      `warning: the backup brings back ${plural(kept.length, "token")}. If you have revoked one since the backup, ` +
+        "it is valid again: revoke it as soon as the restored cluster runs",
+    );
+    for (const { kind, name, revoke } of kept) cli.say(printable(`  ${KINDS[kind]} ${name}: ${revoke}`));
+  }
+  return tokens;
+}
+
+async function tokensIn(cli: Cli, restored: readonly Restored[]): Promise<readonly RestoredToken[]> {
   const primitives = await createPrimitives();
   const metas = [];
   for (const { data } of restored) {
@@ -20,14 +68,7 @@ export async function tellTokens(cli: Cli, restored: readonly Restored[]): Promi
       ? readMeta("lmdb", join(data, "lmdb"), primitives)
       : factsOf(join(data, LOG_FOLDER), primitives));
     if (meta !== "failed") metas.push(meta);
-    else cli.say(`warning: the tokens in ${data} can't be read; check \`kvorum token list\` for revoked ones`);
+    else cli.say(`warning: the tokens in ${data} can't be read, so --keep-tokens may miss some`);
   }
-  const tokens = restoredTokens(primitives, metas, Date.now());
-  if (tokens.length === 0) return tokens;
-  cli.say(
-    `warning: the backup brings back ${plural(tokens.length, "token")}. If you have revoked one since the backup, ` +
-      "it is valid again: revoke it as soon as the restored cluster runs",
-  );
-  for (const { kind, name, revoke } of tokens) cli.say(printable(`  ${KINDS[kind]} ${name}: ${revoke}`));
-  return tokens;
+  return restoredTokens(primitives, metas, Date.now());
 }

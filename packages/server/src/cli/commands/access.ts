@@ -33,8 +33,7 @@ interface TokenView {
 interface TokenList {
   readonly required: boolean;
   readonly tokens: readonly TokenView[];
-  /** Missing from members of 0.3. */
-  readonly links?: readonly { readonly name: string; readonly buckets: readonly string[] }[];
+  readonly links: readonly { readonly name: string; readonly buckets: readonly string[] }[];
 }
 
 const TOKEN_BYTES = 26;
@@ -125,10 +124,10 @@ async function list(cli: Cli, options: ClientOptions): Promise<void> {
       buckets === null ? "all" : buckets.join(" "),
       expires === null ? "never" : formatTime(expires),
     ]);
-    const { links = [] } = found;
-    for (const { name, buckets } of links) rows.push([printable(name), "-", "link", buckets.join(" "), "never"]);
+    for (const { name, buckets } of found.links) rows.push([printable(name), "-", "link", buckets.join(" "), "never"]);
     await cli.print(columns(cli.colours, ["name", "id", "rights", "buckets", "expires"], rows));
-    if (links.length > 0) cli.say("kvorum link remove NAME revokes the token of a link; kvorum link list shows more");
+    if (found.links.length > 0)
+      cli.say("kvorum link remove NAME revokes the token of a link; kvorum link list shows more");
     if (!found.required)
       cli.say("this cluster does not require authentication; start its nodes with --auth to turn it on");
   });

@@ -37,6 +37,7 @@ interface RestoreOptions extends ClientOptions {
   readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly allowIncomplete?: boolean;
+  readonly keepTokens?: readonly string[];
   readonly data?: string;
   readonly from?: string;
   readonly member?: string;
@@ -134,6 +135,11 @@ export function addBackupCommands(program: Command, cli: Cli): void {
     .option("--cluster <id>", "with --from: consider only backups of this cluster")
     .option("--key <file>", "with --from: the key file that decrypts the backup")
     .option("--new-cluster <label>", "start a new cluster from the restored data; use the same label for every node")
+    .option(
+      "--keep-tokens <name,…>",
+      "keep these tokens of the backup valid, or all of them with `all`; the others are revoked",
+      (names) => names.split(",").map((name) => name.trim()),
+    )
     .option(
       "--rehearse",
       "with --from: test the backup by restoring and starting it in a temporary directory, report its " +
@@ -251,7 +257,7 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
       restoreFolder({ from: folder as string, data: stage.data, newCluster, log: progressOn(cli) }),
     );
   }
-  const tokens = await (await import("../backups/tokens.js")).tellTokens(cli, restored);
+  const tokens = await (await import("../backups/tokens.js")).settleTokens(cli, restored, options.keepTokens);
   if (json === true) {
     const made = from === undefined || member !== undefined ? restored[0] : { members: restored };
     return await cli.printJson({ ...made, ...source, tokens });
@@ -263,7 +269,7 @@ async function restore(cli: Cli, folder: string | undefined, options: RestoreOpt
 async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Promise<void> {
   const { bucket, table, at, key } = options;
   if (bucket !== undefined && table !== undefined) throw usageError("use either --bucket or --table, not both");
-  const stray = flagAmong(options, ["data", "member", "newCluster", "rehearse"]);
+  const stray = flagAmong(options, ["data", "member", "newCluster", "keepTokens", "rehearse"]);
   if (stray !== undefined)
     throw usageError(`--bucket and --table restore into a running cluster, and cannot be combined with ${stray}`);
   const { restoreLive } = await import("../live-restore/restore-live.js");

@@ -1,13 +1,15 @@
 /** `buckets` and `bucket`: which buckets there are, and how one is configured. */
-import type { BucketChange, BucketConfig, IndexView, MergeRule, MergeRules } from "@kvorum/core";
-import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText } from "@kvorum/core/checks";
+import type { BucketChange, BucketConfig, IndexView, MergeRule, EverySetting } from "@kvorum/core";
+import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText, operands } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
 import { secondsOf } from "../http/request-options.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { buildText, changedIndexes, indexChanges, sampleText, warnOfPaths, type IndexChange } from "../index-text.js";
-import { printable } from "../output.js";
+import { buildText, indexChanges, indexesPatch, sampleText, warnOfPaths, type IndexChange } from "../index-text.js";
+import { cancelled, usageError } from "../exit.js";
+import { query } from "../http/paths.js";
+import { plural, printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { refuseTable } from "../table-names.js";
@@ -24,6 +26,8 @@ interface BucketOptions extends ClientOptions {
   readonly changes?: BucketConfig["changes"];
   readonly index?: readonly IndexChange[];
   readonly localIndex?: readonly IndexChange[];
+  readonly schema?: string;
+  readonly dryRun?: boolean;
   readonly delete?: boolean;
 }
 
@@ -93,6 +97,8 @@ export function addBucketCommands(program: Command, cli: Cli): void {
       "like --index, but indexes the items of each key in an ordered bucket separately",
       indexChanges(true),
     )
+    .option("--schema <file>", "the JSON Schema that the nodes enforce on every write; none removes it")
+    .option("--dry-run", "with --schema: change nothing, and list the stored keys that do not match")
     .addOption(
       new Option("--delete", "permanently delete the bucket with all its keys and settings").conflicts([
         "consistent",
@@ -105,18 +111,47 @@ export function addBucketCommands(program: Command, cli: Cli): void {
         "changes",
         "index",
         "localIndex",
+        "schema",
+        "dryRun",
       ]),
     )
     .action((bucket: string, options: BucketOptions) =>
       cli.client(options, async (api) => {
         // These two create a bucket, which may have a table's name.
         if ((options.consistent ?? options.ordered) !== true) await refuseTable(api, bucket);
-        const { merge, index, localIndex } = options;
-        const isChange = Object.keys(changeOf(options)).length > 0 || (merge ?? index ?? localIndex) !== undefined;
+        const { merge, index, localIndex, schema } = options;
+        const isChange =
+          Object.keys(changeOf(options)).length > 0 || (merge ?? index ?? localIndex ?? schema) !== undefined;
         await tellIfUnknown(cli, api, bucket, isChange);
+        if (options.dryRun === true) {
+          if (schema === undefined) throw usageError("--dry-run needs --schema");
+          const { schemaIn, trySchema } = await import("../schema-file.js");
+          return await trySchema(cli, api, bucket, await schemaIn(schema), options.json === true);
+        }
+        if (options.conflicts === "lww") await warnOfSiblings(cli, api, bucket, options);
         await (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options);
       }),
     );
+}
+
+/** Says what a change to last-write-wins does to the bucket's concurrent versions. At a terminal, it also asks. */
+async function warnOfSiblings(cli: Cli, api: KvorumApi, bucket: string, { json }: BucketOptions): Promise<void> {
+  // A token that may configure the bucket need not be allowed to list it.
+  const { total } = await api
+    .json<{ readonly total: number }>(`/v1/conflicts${query({ bucket, deletes: true, limit: 1 })}`)
+    .catch(() => ({ total: 0 }));
+  if (total === 0) return;
+  cli.say(
+    `warning: ${plural(total, "key")} of ${bucket} ${total === 1 ? "has" : "have"} concurrent versions. With lww, reads ` +
+      "show only the newest, and the next write or repair of such a key discards the others. To keep their changes, " +
+      `leave the bucket at --conflicts siblings until you have run ${cli.command("resolve")} --all ${operands(bucket)}`,
+  );
+  if (json === true || cli.io.stdin.isTTY !== true) return;
+  const { Answers } = await import("../conflicts/answers.js");
+  const answers = new Answers(cli.io);
+  const answer = await answers.ask("Keep only the newest versions? [y/N] ");
+  answers.close();
+  if (!/^y(es)?$/i.test(answer ?? "")) throw cancelled();
 }
 
 async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
@@ -141,6 +176,7 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
     ),
     ...Object.entries(merge).map(([path, rule]) => ["merge", printable(`${path}=${mergeRuleText(rule)}`)] as const),
     ...views.map(indexRow),
+    ...(config.schema === undefined ? [] : [["schema", "yes; --json shows it"]]),
   ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
 }
@@ -149,14 +185,17 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
 async function configure(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<BucketConfig> {
   const { merge, index = [], localIndex = [] } = options;
   const named = [...index, ...localIndex];
-  const plain = changeOf(options);
+  const schema =
+    options.schema === undefined ? undefined : await (await import("../schema-file.js")).schemaIn(options.schema);
+  const plain = { ...changeOf(options), ...(schema !== undefined && { schema }) };
   if (merge === undefined && named.length === 0)
     return await (Object.keys(plain).length > 0 ? api.setBucket(bucket, plain) : api.bucket(bucket));
   const before = await api.bucket(bucket);
-  const after = await api.setBucket(bucket, {
+  // Send only what the command names, so that a rule or an index that was added since that read stays.
+  const after = await api.patchBucket(bucket, {
     ...plain,
-    ...(merge !== undefined && { merge: changedRules(before.merge, merge) }),
-    ...(named.length > 0 && { indexes: changedIndexes(before.indexes, named) }),
+    ...(merge !== undefined && { merge: Object.fromEntries(merge.map(([path, rule]) => [path, rule ?? null])) }),
+    ...(named.length > 0 && { indexes: indexesPatch(named) }),
   });
   const had = (name: string): boolean => Object.hasOwn(before.indexes ?? {}, name);
   for (const [name, setting] of named) if (setting === undefined && !had(name)) cli.say(`there was no index ${name}`);
@@ -189,22 +228,17 @@ function ruleChangeOf(text: string): RuleChange {
   );
 }
 
-/** A bucket's rules are one setting, so those that the command does not name are sent again. */
-function changedRules(rules: MergeRules = {}, changes: readonly RuleChange[]): MergeRules {
-  const all = [...new Map([...Object.entries(rules), ...changes])];
-  return Object.fromEntries(all.filter((entry): entry is [string, MergeRule] => entry[1] !== undefined));
-}
-
 function changeOf({ consistent, ordered, conflicts, ttl, r, w, changes }: BucketOptions): BucketChange {
   const quorum = (text: string): number | string => (/^\d+$/.test(text) ? Number(text) : text);
   const seconds = ttl === undefined ? undefined : secondsOf(ttl);
-  return {
-    ...(consistent === true && { consistency: "consistent" }),
-    ...(ordered === true && { ordered }),
-    ...(conflicts !== undefined && { conflicts }),
-    ...(changes !== undefined && { changes }),
-    ...(seconds !== undefined && { ttl: seconds === "none" ? null : Number(seconds) }),
-    ...(r !== undefined && { r: quorum(r) as BucketConfig["r"] }),
-    ...(w !== undefined && { w: quorum(w) as BucketConfig["w"] }),
-  };
+  const given = {
+    consistency: consistent === true ? "consistent" : undefined,
+    ordered: ordered || undefined,
+    conflicts,
+    changes,
+    ttl: seconds === undefined ? undefined : seconds === "none" ? null : Number(seconds),
+    r: r === undefined ? undefined : quorum(r),
+    w: w === undefined ? undefined : quorum(w),
+  } satisfies Omit<EverySetting, "merge" | "indexes" | "schema">;
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
 }

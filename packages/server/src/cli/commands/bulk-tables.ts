@@ -13,7 +13,12 @@ import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode 
 import { keyLine, plural, printable } from "../output.js";
 
 /** `input`: a file, the folder of an export, or `-`. */
-export async function importTable(cli: Cli, store: TableStore, input: string, json: boolean): Promise<ExitCode> {
+export async function importTable(
+  cli: Cli,
+  store: TableStore,
+  input: string,
+  { json, encoding }: { readonly json?: boolean | undefined; readonly encoding?: string | undefined },
+): Promise<ExitCode> {
   // Nothing is read for a table that does not exist.
   await store.put([]);
   const started = performance.now();
@@ -39,7 +44,7 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
     for (const file of input !== "-" && (await stat(input)).isDirectory() ? await dataFilesIn(input) : [input]) {
       if (file !== input) name = file;
       const stream = file === "-" ? cli.io.stdin : createReadStream(file);
-      const pieces = readItems(stream, (note) => cli.say(printable(`${file} ${note}`)));
+      const pieces = readItems(stream, (note) => cli.say(printable(`${file} ${note}`)), encoding);
       try {
         for await (const piece of pieces) for (const batch of batchesOf(piece)) await put(file, batch);
       } finally {
@@ -64,7 +69,7 @@ export async function importTable(cli: Cli, store: TableStore, input: string, js
   cli.say(
     `stored ${plural(stored, "item")} in the table ${table} in ${seconds.toFixed(1)} s; failed ${failed.length}, retries ${retries}`,
   );
-  if (json) await cli.printJson({ table, seconds, stored, failed, retries });
+  if (json === true) await cli.printJson({ table, seconds, stored, failed, retries });
   return failed.length === 0 ? exitCodes.done : exitCodes.failed;
 }
 

@@ -19,7 +19,7 @@ import type { BulkStore, StoredValue } from "../import-export/store.js";
 import { TableStore } from "../import-export/tables/table-store.js";
 import { walk } from "../import-export/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
+import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
 import { tellIfUnknown } from "../unknown-bucket.js";
@@ -87,7 +87,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
       "with --key: store these columns of a CSV file as booleans; cells may be true, false, yes, no, 1 or 0",
       collected,
     )
-    .option("--encoding <name>", "the file's encoding if it is not UTF-8 or UTF-16, such as windows-1250", encodingName)
+    .option("--encoding <name>", "the file's encoding if it is not UTF-8 or UTF-16, such as windows-1252", encodingName)
     .option("--no-settings", "keep the bucket's current settings, and ignore those in the export")
     .option(
       "--dir <dir>",
@@ -117,7 +117,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         throw usageError("--key and --encoding are for a file of records: with --dir, each file's path is its key");
       }
       const table = await asTable(cli, "import", bucket, command, (tables, store) =>
-        tables.importTable(cli, store, file ?? (options.dir as string), options.json === true),
+        tables.importTable(cli, store, file ?? (options.dir as string), options),
       );
       if (table) return;
       (await import("../import-export/internal-buckets.js")).refuseInternal(bucket);
@@ -134,8 +134,8 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     .addOption(
       new Option(
         "--siblings <rule>",
-        "what to export for keys with concurrent versions (siblings): merge writes the merged value and " +
-          "rejects keys with conflicts; refuse reports the keys and exits with 4; all writes every version, for " +
+        "what to export for keys with concurrent versions (siblings): merge writes the merged value, or " +
+          "every version if they conflict; refuse reports the keys and exits with 4; all writes every version, for " +
           "an exact copy; newest writes the newest version; skip omits the keys",
       )
         .choices(["merge", "refuse", "all", "newest", "skip"])
@@ -161,18 +161,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
 
 /** The options that only a bucket takes. */
 const OF_BUCKETS = {
-  import: [
-    "key",
-    "sort",
-    "numeric",
-    "decimal",
-    "boolean",
-    "encoding",
-    "settings",
-    "blind",
-    "allowTooLarge",
-    "concurrency",
-  ],
+  import: ["key", "sort", "numeric", "decimal", "boolean", "settings", "blind", "allowTooLarge", "concurrency"],
   export: ["prefix", "siblings", "settings", "text", "concurrency"],
 };
 
@@ -226,7 +215,7 @@ function encodingName(name: string): string {
 
 /** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
 async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
-  const { readTwice } = await import("../import-export/input/read-twice.js");
+  const { readChecked, readTwice } = await import("../import-export/input/read-twice.js");
   const { readInput } = await import("../import-export/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
@@ -237,10 +226,13 @@ async function recordSource(cli: Cli, file: string, options: ImportCommandOption
     );
   const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
   const reading = { ...options, onNote: (note: string) => cli.say(printable(`${name} ${note}`)) };
+  const regular = found?.isFile() ? file : undefined;
   const pieces =
-    (options.numeric ?? options.boolean) === undefined
-      ? readInput(stream, reading)
-      : readTwice(stream, reading, found?.isFile() ? file : undefined);
+    (options.numeric ?? options.boolean) !== undefined
+      ? readTwice(stream, reading, regular)
+      : regular === undefined
+        ? readInput(stream, reading)
+        : readChecked(stream, reading, regular);
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
     pieces.next().catch((error: unknown) => {
       stream.destroy();
@@ -307,7 +299,7 @@ async function runImport(
   const summary = await withStore(api, imported, async (store) => {
     const all = await importAll(store, source.items, importOptions);
     bar.clear();
-    tellWithoutHistory(cli, store, "its line was changed, or the node runs an earlier release");
+    tellWithoutHistory(cli, store, "its line was changed");
     return all;
   });
   const seconds = Math.max(0.001, (performance.now() - started) / 1000);
@@ -321,6 +313,8 @@ async function runImport(
 
 function tellImport(cli: Cli, summary: ImportSummary, seconds: number): void {
   const { stored, repeated, expired, bytes, retries, skipped, tooLarge, failed, stopped } = summary;
+  if (stopped === undefined && stored + expired + skipped.length + tooLarge.length + failed.length === 0)
+    return cli.say("the input is empty: it has no records, so nothing was stored");
   tellEach(cli, "skipped", skipped);
   tellEach(cli, "too large", tooLarge);
   tellEach(cli, "failed", failed);
@@ -381,7 +375,6 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
     } finally {
       bar.clear();
       if (lines !== "") await print();
-      tellWithoutHistory(cli, store, "the node runs an earlier release, and only its HTTP port can be reached");
     }
   };
   const kind = { isConsistent: config.consistency === "consistent", isOrdered: config.ordered === true };
@@ -392,22 +385,16 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
       `{"bucket":${JSON.stringify(bucket)},"entries":[${entries.join()}],"conflicts":${JSON.stringify(conflicts)}}\n`,
     );
   if (siblings === "all" && !kind.isConsistent) {
-    const raced = await racedDeletesIn(api, bucket, ({ key }) => key.startsWith(prefix ?? "")).catch(unlessRefused);
+    const raced = await racedDeletesIn(api, bucket, ({ key }) => key.startsWith(prefix ?? ""));
     tellRacedDeletes(cli, raced, "The export");
   }
   if (written === 0) await tellIfUnknown(cli, api, bucket);
   return tellExport(cli, summary, siblings);
 }
 
-/** A node of an early release can't list the conflicts with deletes, and the export is complete without that list. */
-function unlessRefused(error: unknown): [] {
-  if (error instanceof CliError && error.problem.status === 400) return [];
-  throw error;
-}
-
 function tellExport(cli: Cli, { exported, merged, conflicts }: ExportSummary, rule: SiblingRule): ExitCode {
   const made = {
-    merge: "not written, because it has unresolved conflicts",
+    merge: "all written, because they conflict",
     refuse: "not written",
     skip: "skipped",
     newest: "its newest value written",
@@ -419,7 +406,7 @@ function tellExport(cli: Cli, { exported, merged, conflicts }: ExportSummary, ru
         "resolvers, export with --siblings all",
     );
   cli.say(`exported ${plural(exported, "key")}; ${plural(conflicts.length, "key")} with siblings`);
-  if (conflicts.length === 0 || (rule !== "merge" && rule !== "refuse")) return exitCodes.done;
-  cli.say("resolve them, or export with --siblings all, --siblings newest or --siblings skip");
+  if (conflicts.length === 0 || rule !== "refuse") return exitCodes.done;
+  cli.say("resolve them, or export with another rule for --siblings");
   return exitCodes.siblings;
 }

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Argument, type Command } from "commander";
-import { certificatesIn, keyIn, type PemFile } from "@kvorum/client/tls";
+import { certificatesIn, keyIn, type PemFile } from "@kvorum/client/internal/tls";
 import { memberProblem } from "@kvorum/core/checks";
 import { writeSecret } from "../../storage/data-folder/member-key.js";
 import { makePrivateFolder } from "../../storage/data-folder/owner.js";

@@ -1,10 +1,11 @@
 /** `status`, `members`, `ring`: an overview of the cluster. */
+import type { JobsView } from "@kvorum/core";
 import { shownNames } from "@kvorum/core/checks";
 import type { ClusterView, MemberStatus } from "@kvorum/core";
 import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
 import { usageError } from "../exit.js";
-import { askJobs, jobsText } from "../jobs-text.js";
+import { jobsText } from "../jobs-text.js";
 import { rememberMembers } from "../known-members.js";
 import { linkTable } from "../links/link-text.js";
 import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
@@ -21,7 +22,7 @@ export function addClusterCommands(program: Command, cli: Cli): void {
       cli.client(options, async (api) => {
         const cluster = await api.cluster();
         rememberMembers(cli.io.env, api.http.url, cluster);
-        const jobs = options.jobs === true ? await askJobs(api, cluster.node) : undefined;
+        const jobs = options.jobs === true ? await api.json<JobsView>("/v1/jobs") : undefined;
         if (options.json === true) return await cli.printJson({ ...cluster, ...(jobs && { jobs: jobs.members }) });
         await cli.print(
           `${summary(cluster)}\n\n${memberTable(cluster, cli.colours)}${transferTable(cluster, cli.colours)}`,

@@ -1,15 +1,7 @@
 /** `put`, `patch`, `get`, `delete`: one key. Values pass through unchanged on stdin and stdout; messages go to stderr. */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
-import {
-  KVORUM_PATCH_TYPE,
-  MERGE_PATCH_TYPE,
-  patchTypeFor,
-  printJson,
-  quoted,
-  replacementProblem,
-  replacesWhole,
-} from "@kvorum/core/checks";
+import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import { guessedType } from "../../values/content-type.js";
 import type { KvorumApi } from "../api.js";
@@ -30,6 +22,7 @@ import { CliError, exitCodes, notFoundError, usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { plural } from "../output.js";
 import { hintingAtTable, type Outcome } from "../table-names.js";
+import type { PrefixOptions } from "./delete-prefix.js";
 import { getValue, printValue, quorumOf, type GetOptions } from "./get.js";
 
 interface DataOptions extends GetOptions {
@@ -42,6 +35,10 @@ interface DataOptions extends GetOptions {
   readonly ttl?: string;
   readonly type?: keyof typeof patchTypes;
   readonly idempotencyKey?: string;
+}
+
+interface DeleteOptions extends DataOptions, PrefixOptions {
+  readonly prefix?: string;
 }
 
 const patchTypes = { merge: MERGE_PATCH_TYPE, kvorum: KVORUM_PATCH_TYPE };
@@ -194,31 +191,59 @@ export function addDataCommands(program: Command, cli: Cli): void {
     ),
   );
 
-  const remove = addClientCommand(program, "delete", "delete a key's current value; a concurrent write is not deleted")
+  const remove = addClientCommand(
+    program,
+    "delete",
+    "delete a key's current value, or all keys with a prefix; a concurrent write is not deleted",
+  )
     .argument("<bucket>")
-    .argument("<key>")
+    .argument("[key]")
     .addOption(sortOption())
     .option(
       "--context <context>",
       "the causal context from an earlier get; deletes only the versions that get returned",
     )
     .addOption(ifVersionOption())
-    .addOption(idempotencyKeyOption("delete"));
-  addQuorumOptions(remove, ["w"]).action((bucket: string, key: string, options: DataOptions) =>
-    onKey(bucket, key, options, async (api) => {
-      // Only to say it: the answer to a DELETE does not tell.
-      const { json = false, sort, context, ifVersion } = options;
-      const isThere =
-        json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, { key, sort }, options.timeout));
-      const stored = await written(options, ifVersion !== undefined, (each) =>
-        api.delete(bucket, { key, sort }, { ...each, context }),
-      );
-      await told(cli, options, isThere ? "deleted" : "the key had no value", stored, 0);
-      if (!isThere && sort === undefined && (await api.isOrdered(bucket)))
-        cli.say("the bucket is ordered, so the key's items were not deleted: select an item with --sort");
-      return isThere ? undefined : "missed";
-    }),
+    .addOption(idempotencyKeyOption("delete"))
+    .option("--purge", "also erase the history, on every node and at linked sites")
+    .addOption(
+      new Option("--prefix <prefix>", "delete all keys that begin with this prefix, with their collections").conflicts([
+        "sort",
+        "context",
+        "ifVersion",
+        "idempotencyKey",
+      ]),
+    )
+    .option("--dry-run", "with --prefix: list the keys, and delete nothing")
+    .option("--yes", "with --prefix: do not ask for confirmation");
+  addQuorumOptions(remove, ["w"]).action(async (bucket: string, key: string | undefined, options: DeleteOptions) => {
+    const { prefix } = options;
+    if (key === undefined && prefix !== undefined)
+      return (await import("./delete-prefix.js")).deletePrefix(cli, bucket, prefix, options);
+    if (key === undefined || prefix !== undefined) throw usageError("name either a key or a --prefix");
+    if (options.dryRun === true) throw usageError("--dry-run needs --prefix");
+    return onKey(bucket, key, options, (api) => deleteValue(cli, api, bucket, { key, sort: options.sort }, options));
+  });
+}
+
+async function deleteValue(
+  cli: Cli,
+  api: KvorumApi,
+  bucket: string,
+  key: ItemKey,
+  options: DeleteOptions,
+): Promise<Outcome> {
+  const { json = false, context, ifVersion, purge } = options;
+  // Only to say it: the answer to a DELETE does not tell.
+  const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key, options.timeout));
+  const stored = await written(options, ifVersion !== undefined, (each) =>
+    api.delete(bucket, key, { ...each, context, purge }),
   );
+  const what = isThere ? "deleted" : "the key had no value";
+  await told(cli, options, purge ? `${what}; its history is erased` : what, stored, 0);
+  if (!isThere && key.sort === undefined && (await api.isOrdered(bucket)))
+    cli.say("the bucket is ordered, so the key's items were not deleted: select an item with --sort, or use --prefix");
+  return isThere ? undefined : "missed";
 }
 
 /** `needsKey`: the same command could not simply run again, because it would increment twice, or fail for its own first attempt. */
@@ -305,12 +330,6 @@ async function patchValue(
   options: DataOptions,
 ): Promise<void> {
   const body = await givenOrRead(cli, text, "patch");
-  if (options.type === undefined && replacesWhole(body.toString())) {
-    const { merged, siblings } = (await api.envelope(bucket, key, { ...quorumOf(options), document: true })).envelope;
-    const old = merged === undefined ? siblings.at(-1)?.value : printJson(merged);
-    const problem = replacementProblem(body.toString(), old);
-    if (problem !== undefined) throw usageError(problem);
-  }
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
   const ifExists = options.ifExists === true;
   const {

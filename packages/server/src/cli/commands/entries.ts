@@ -10,7 +10,7 @@ import {
   printItems,
   questionsInLine,
   shortened,
-  withDocuments,
+  siblingsParameter,
   type DocumentOptions,
 } from "../documents.js";
 import { keyLine, plural, printable } from "../output.js";
@@ -95,8 +95,10 @@ export async function list(
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   let cursor = options.cursor ?? null;
   do {
-    const [page, next] = await withDocuments(cli, options, (siblings) =>
-      ask(Math.min(left, limits.listLimitDefault), cursor ?? undefined, siblings),
+    const [page, next] = await ask(
+      Math.min(left, limits.listLimitDefault),
+      cursor ?? undefined,
+      siblingsParameter(cli, options),
     );
     if (options.json === true) rows.push(...page);
     else await cli.print(page.map((row) => lineOf(cli, row)).join(""));
@@ -113,7 +115,7 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
   };
 }
 
-/** Without documents, whole envelopes, which also a node of release 0.1 gives. Keys that were deleted in the meantime are left out. */
+/** Without documents, whole envelopes. Keys that were deleted in the meantime are left out. */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {
     if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);

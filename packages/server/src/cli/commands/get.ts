@@ -64,7 +64,7 @@ export async function getValue(
   return exitCodes.done;
 }
 
-/** A missing key has a context too, except in a consistent bucket, in a local read and on nodes of 0.4.0. */
+/** A missing key has a context too, except in a consistent bucket and in a local read. */
 async function getContext(
   cli: Cli,
   api: KvorumApi,
@@ -72,7 +72,8 @@ async function getContext(
   key: ItemKey,
   read: ReadOptions,
 ): Promise<ExitCode> {
-  const { context, version } = (await api.envelope(bucket, key, read)).envelope;
+  // The context of a document names its read, and is good for every other write too.
+  const { context, version } = (await api.envelope(bucket, key, { ...read, document: true })).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
   if (context === null) throw notFoundError({ bucket, ...key });

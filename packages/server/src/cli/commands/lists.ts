@@ -4,26 +4,28 @@
  */
 import type { ConflictViews } from "@kvorum/core";
 import { limits } from "@kvorum/core/checks";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { eachAtOnce } from "../import-export/pool.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import { CliError } from "../exit.js";
 import type { Name } from "../conflicts/inbox-api.js";
-import { formatTime, keyLine, plural, printable } from "../output.js";
+import { formatBytes, formatTime, keyLine, plural, printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { resolveCommand, walkCommand } from "../resolve-command.js";
 import { bucketMeant, readableName, refuseTable } from "../table-names.js";
-import { ifFiltered, tellLeftOut, type LeftOut } from "../waiting-list.js";
+import { tellLeftOut, type LeftOut } from "../waiting-list.js";
 import { readingBucket } from "../unknown-bucket.js";
 
 const CONTEXTS_AT_ONCE = 8;
+const LARGEST_MAX = 10_000;
 
 interface KeysOptions extends ClientOptions {
   readonly prefix?: string;
   readonly limit?: number;
   readonly cursor?: string;
+  readonly largest?: number;
 }
 
 interface ConflictsOptions extends ClientOptions {
@@ -41,8 +43,15 @@ export function addListCommands(program: Command, cli: Cli): void {
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option("--cursor <cursor>", "continue from the cursor that an earlier call with --limit printed")
+    .addOption(
+      new Option("--largest <count>", "list only this many, with their stored sizes, the largest first")
+        .argParser(wholeNumber(1, LARGEST_MAX))
+        .conflicts(["limit", "cursor"]),
+    )
     .action((bucket: string, options: KeysOptions) =>
-      readingBucket(cli, options, bucket, (api) => listKeys(cli, api, bucket, options)),
+      readingBucket(cli, options, bucket, (api) =>
+        (options.largest === undefined ? listKeys : listLargest)(cli, api, bucket, options),
+      ),
     );
 
   addClientCommand(
@@ -79,6 +88,27 @@ async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysO
   } while (cursor !== null && left > 0);
   if (json) await cli.printJson({ keys: all, cursor });
   else if (cursor !== null) cli.say(`there are more: continue with --cursor ${cursor}`);
+}
+
+/** The nodes read the whole bucket for this, but send no value here. */
+async function listLargest(cli: Cli, api: KvorumApi, bucket: string, options: KeysOptions): Promise<void> {
+  await refuseTable(api, bucket);
+  let largest: { readonly key: string; readonly sort: string | undefined; readonly bytes: number }[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await api.sizes(bucket, { prefix: options.prefix, limit: limits.listLimitMax, cursor });
+    const listed = page.keys.map((key, at) => ({ key, sort: page.sorts?.[at], bytes: page.sizes[at] ?? 0 }));
+    largest = [...largest, ...listed].sort((a, b) => b.bytes - a.bytes).slice(0, options.largest);
+    cursor = page.cursor ?? undefined;
+  } while (cursor !== undefined);
+  if (options.json === true) return await cli.printJson({ keys: largest });
+  const hasSorts = largest.some(({ sort }) => sort !== undefined);
+  const rows = largest.map(({ key, sort = "", bytes }) => [
+    keyLine(key),
+    ...(hasSorts ? [keyLine(sort)] : []),
+    formatBytes(bytes),
+  ]);
+  if (rows.length > 0) await cli.print(columns(cli.colours, ["key", ...(hasSorts ? ["sort key"] : []), "size"], rows));
 }
 
 async function listConflicts(
@@ -158,10 +188,10 @@ async function listConflicts(
   ];
   await cli.print(columns(cli.colours, head, rows));
   if (questions === true) return tellWaiting();
-  const waiting = await ifFiltered(api.conflicts({ bucket, deletes, merges: false, limit: 1 }));
+  const waiting = await api.conflicts({ bucket, deletes, merges: false, limit: 1 });
   const what = found.some(({ deleted }) => deleted) ? "siblings, or a change concurrent with a delete" : "siblings";
   cli.say(
-    `${plural(found.length, "key")} with ${what}; ${walk} goes through ${waiting?.others ? "those with conflicts" : "them"}`,
+    `${plural(found.length, "key")} with ${what}; ${walk} goes through ${waiting.others ? "those with conflicts" : "them"}`,
   );
-  tellLeftOut(cli, waiting ?? {}, "--questions lists only the others");
+  tellLeftOut(cli, waiting, "--questions lists only the others");
 }

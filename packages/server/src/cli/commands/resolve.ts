@@ -7,13 +7,14 @@ import { Option, type Command } from "commander";
 import type { Envelope, SiblingView } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, sortOption, wholeNumber, type Cli, type KeyOptions } from "../cli.js";
-import { CliError, exitCodes, failedError, notFoundError, usageError, type ExitCode } from "../exit.js";
+import { cancelled, CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
 import { InboxApi, type Name, type Unmerged } from "../conflicts/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { bucketMeant, namesMeant, readableName } from "../table-names.js";
 import { readingBucket } from "../unknown-bucket.js";
 import { told } from "./data.js";
+import { withoutReadName } from "@kvorum/client/internal";
 
 interface ResolveOptions extends KeyOptions {
   readonly context?: string;
@@ -143,11 +144,11 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     else cli.say("the key has one value: nothing to resolve");
     return exitCodes.done;
   }
-  const isLate = context !== envelope.context;
+  const isLate = withoutReadName(context) !== withoutReadName(envelope.context);
   // A program may replace the versions at any moment. With their state, the merge still holds.
   const fresh = choice === "merge" && options.context === undefined ? await inbox.show(name) : undefined;
   const stored = await (choice === "merge"
-    ? inbox.merge(name, shown, fresh?.state === undefined ? { context } : fresh, prefer)
+    ? inbox.merge(name, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
   // With `questions`, it would be told as a write of a document, which is silent about other versions.
@@ -242,10 +243,6 @@ function questionOf({ pick }: ResolveOptions, hasDelete: boolean): string {
   if (pick === undefined) return "Replace all of these?";
   if (pick === "delete") return "Let the delete win, and remove what is shown?";
   return hasDelete ? `Keep #${pick}, although another writer has deleted it?` : `Keep #${pick} and remove the others?`;
-}
-
-function cancelled(): CliError {
-  return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
 function mergeRefused(name: Name, { why, open }: Unmerged, picks = "--pick N or --value V"): CliError {

@@ -1,11 +1,11 @@
 /** `transaction`: sends operations on keys of consistent buckets, as `POST /v1/transactions` takes them. */
 import { isUtf8 } from "node:buffer";
-import { jsonProblem, sharedLimits, versionOfTag } from "@kvorum/core/checks";
+import { AT_RECORD, jsonProblem, sharedLimits, versionOfTag } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { savedText, utf16Of } from "../../config/typed-text.js";
 import type { KvorumApi, TransactionResult } from "../api.js";
 import { addClientCommand, addTimeoutOption, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, oneLine, reasonOf, usageError } from "../exit.js";
+import { CliError, oneLine, usageError } from "../exit.js";
 import { printable } from "../output.js";
 import { givenOrRead, withOwnKey } from "./data.js";
 
@@ -52,7 +52,7 @@ async function transact(
 
 /** Then another idempotency key is safe, and may select owners that are up (I553). */
 function isRecordAway(error: unknown): boolean {
-  return error instanceof CliError && error.problem["effect"] === "none" && reasonOf(error) === "record-away";
+  return error instanceof CliError && error.problem["effect"] === "none" && error.problem.detail.includes(AT_RECORD);
 }
 
 /** Takes the operations as editors and Windows' shells save them. The node checks what they say. */

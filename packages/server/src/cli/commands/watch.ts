@@ -7,7 +7,7 @@ import { expect } from "../http/replies.js";
 import type { ListedItem } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, wholeNumber, type Cli } from "../cli.js";
-import { LIST_HELP, printItems, withDocuments, type DocumentOptions } from "../documents.js";
+import { LIST_HELP, printItems, siblingsParameter, type DocumentOptions } from "../documents.js";
 import { CliError, usageError } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import { query, segment } from "../http/paths.js";
@@ -78,7 +78,7 @@ async function follow(
       // At each connection, because a watch may outlive all the members that it began with.
       if (await cli.keepToCluster(api)) knowsMembers = true;
       findOther = http.findOther;
-      const body = await withDocuments(cli, options, (siblings) => open(http, pathAt(cursor, siblings)));
+      const body = await open(http, pathAt(cursor, siblingsParameter(cli, options)));
       for await (const { event, id, data = "{}" } of blocksOf(body)) {
         cursor = id ?? cursor;
         if (event === "ready" && connections++ > 0) cli.say("connected again");

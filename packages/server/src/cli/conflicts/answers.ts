@@ -46,7 +46,7 @@ export class Answers {
 
   /** Lets another program use the terminal while `work` runs. */
   async aside<T>(work: () => Promise<T>): Promise<T> {
-    // Node.js 24 throws if the input has ended already.
+    // Node.js throws if the input has ended already.
     if (!this.#isOver) this.#lines.pause();
     try {
       return await work();

@@ -5,9 +5,9 @@ import type { Change } from "../../conflicts/raced-edits.js";
 import type { TableName } from "../../conflicts/table-items.js";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
-import { CliError, reasonOf } from "../exit.js";
+import { CliError } from "../exit.js";
 import { query, segment } from "../http/paths.js";
-import { ifFiltered, type LeftOut } from "../waiting-list.js";
+import type { LeftOut } from "../waiting-list.js";
 
 export interface Name {
   readonly bucket: string;
@@ -37,8 +37,8 @@ export interface Conflict extends Name {
   readonly carried?: boolean;
   /** Only where a delete has raced several values. */
   readonly reading?: { readonly value?: string; readonly isDocument: boolean };
-  /** Null if only whole versions can be chosen. Release 0.1 leaves it out. */
-  readonly merge?: MergeView | null;
+  /** Null if only whole versions can be chosen. */
+  readonly merge: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
   readonly assigned: { readonly to: string; readonly note: string } | null;
   /** The decisions about this key, the newest first. */
@@ -77,6 +77,8 @@ export interface Decision {
 export interface Decided {
   /** The id by which the decision can be undone. */
   readonly id: string;
+  /** False if it was concurrent with another write. */
+  readonly undoable: boolean;
   /** The number of versions that were written in the meantime, and remain. */
   readonly newer: number;
   /** 0 if the key's versions merge now. */
@@ -98,11 +100,9 @@ export class InboxApi {
   constructor(readonly api: KvorumApi) {}
 
   /** Conflicts that are not postponed, newest first, as in the console. */
-  async list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
+  list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
     const asked = { bucket, state: "open", order: "newest", deletes: true, cursor: cursor ?? undefined };
-    const page = (merges?: false): Promise<ConflictList> =>
-      this.api.json(`/v1/conflicts${query({ ...asked, merges })}`);
-    return (all ? undefined : await ifFiltered(page(false))) ?? (await page());
+    return this.api.json(`/v1/conflicts${query({ ...asked, merges: all ? undefined : false })}`);
   }
 
   show(name: Name): Promise<Conflict> {
@@ -111,7 +111,6 @@ export class InboxApi {
 
   async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
-    // Release 0.1 refuses an empty type.
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
     // Only the node knows the versions that have expired since.
     const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
@@ -121,7 +120,6 @@ export class InboxApi {
   /** Merges the versions that were shown. Returns why, if that leaves questions. */
   async merge(
     name: Name,
-    shown: readonly SiblingView[],
     { context, state }: Pick<Conflict, "context" | "state">,
     prefer?: "newest",
   ): Promise<Decided | Unmerged> {
@@ -137,19 +135,15 @@ export class InboxApi {
       if (!(error instanceof CliError)) throw error;
       const { type, detail, paths } = error.problem;
       if (type === "urn:kvorum:siblings") return { why: detail, open: paths as Unmerged["open"] };
-      // Release 0.1 refuses the field.
-      if (reasonOf(error) !== "no-merge") throw error;
+      throw error;
     }
-    const { decideHere } = await import("./earlier-node.js");
-    const result = decideHere(prefer === undefined ? "merge" : "prefer-newest", shown);
-    return "why" in result ? result : await this.#resolve(name, { context, ...result, how });
   }
 
   async #resolve(name: Name, order: object): Promise<Decided> {
     const { resolution, ...written } = await this.api.submit<
-      Omit<Decided, "id"> & { readonly resolution: { readonly id: string } }
+      Omit<Decided, "id" | "undoable"> & { readonly resolution: Pick<Decided, "id" | "undoable"> }
     >("POST", pathOf(name, "/resolve"), order);
-    return { id: resolution.id, ...written };
+    return { id: resolution.id, undoable: resolution.undoable, ...written };
   }
 
   /** Returns the number of values that are back. */

@@ -14,7 +14,6 @@ import { tellLeftOut } from "../waiting-list.js";
 import { Answers } from "./answers.js";
 import { dialogView, wholeVersions, writersOf } from "./compare.js";
 import { Resolving, numbersOf, type Chosen } from "./resolving.js";
-import { viewHere } from "./earlier-node.js";
 import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
 import { versionNamed } from "./letters.js";
 import { MergeDisplay } from "./merge-display.js";
@@ -123,7 +122,7 @@ class Walk {
 
   /** Returns what shows the merge; undefined if only whole versions can be chosen. */
   #show(conflict: Conflict): MergeDisplay | undefined {
-    const { reason, assigned, siblings } = conflict;
+    const { reason, assigned } = conflict;
     const [last] = conflict.history;
     const { bold } = this.#colours;
     const view = dialogView(this.#colours, widthOf(this.cli.io.stderr));
@@ -131,7 +130,7 @@ class Walk {
     if (last !== undefined) this.cli.say(this.#colours.dim(decidedBefore(last)));
     if (assigned !== null) this.cli.say(`For ${printable(assigned.to)}: ${printable(assigned.note)}`);
     this.cli.say(conflict.carried === true && conflict.merge ? "" : `\n${writersOf(conflict, view)}\n`);
-    const merge = conflict.merge === undefined ? viewHere(siblings) : (conflict.merge ?? undefined);
+    const merge = conflict.merge ?? undefined;
     const display = merge && new MergeDisplay(merge, namedVersions(conflict), view);
     this.cli.say(`${display?.overview() ?? wholeVersions(conflict, view)}\n`);
     if (merge?.questions === 0) this.cli.say(`${display?.result(new Map())}\n`);
@@ -179,14 +178,14 @@ class Walk {
     const { bucket, key, sort, table, siblings: shown, context, state } = conflict;
     const name = { bucket, key, sort, table };
     const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
-    const { id, newer, questions } = await this.inbox.decide(name, {
+    const { id, undoable, newer, questions } = await this.inbox.decide(name, {
       shown,
       context: context ?? "",
       state,
       choice,
       how,
     });
-    this.#decided.push({ name, id });
+    if (undoable) this.#decided.push({ name, id });
     if (newer === 0 || questions === 0) {
       this.cli.say(`Saved ${titleOf(name)}.`);
       return "next";

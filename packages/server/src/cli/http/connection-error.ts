@@ -1,5 +1,5 @@
 /** The error of a request that got no answer: whether it may have arrived, and what the user can do. */
-import { datesAdvice } from "@kvorum/client/tls";
+import { datesAdvice } from "@kvorum/client/internal/tls";
 import { CliError, exitCodes, messageOf } from "../exit.js";
 
 /** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */

@@ -6,7 +6,7 @@ import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type In
 import type { Agent as HttpsAgent, AgentOptions } from "node:https";
 import type { PeerCertificate } from "node:tls";
 import type { TlsOptions } from "@kvorum/client";
-import { namedIn } from "@kvorum/client/tls";
+import { namedIn } from "@kvorum/client/internal/tls";
 import { isGrant, tokenIdOf } from "@kvorum/core/checks";
 import { usageError } from "../exit.js";
 import { readAll } from "../io.js";

@@ -23,6 +23,7 @@ export interface ReadOptions extends QuorumOptions {
 }
 
 export interface WriteOptions extends QuorumOptions {
+  readonly restore?: true | undefined;
   /** `current`: the write replaces the versions that a quorum has now. */
   readonly context?: string | undefined;
   readonly contentType?: string | undefined;
@@ -34,6 +35,8 @@ export interface WriteOptions extends QuorumOptions {
   readonly ttl?: string | undefined;
   /** Milliseconds since the epoch. */
   readonly expires?: number | undefined;
+  /** Whose history a delete erases: that of its key, or of all keys that begin with it. */
+  readonly purge?: true | "prefix" | undefined;
   readonly idempotencyKey?: string;
   /**
    * 1 for the first attempt. A higher number tells the server that a write with the same idempotency key may already
@@ -62,9 +65,9 @@ export function readQuery({ r, strict, timeoutMs, local, merge, document }: Read
   return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
 }
 
-export function writeQuery({ r, w, strict, timeoutMs, document }: WriteOptions): Parameters {
+export function writeQuery({ r, w, strict, timeoutMs, document, purge, restore }: WriteOptions): Parameters {
   const siblings = document === true ? "document" : undefined;
-  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs, siblings };
+  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs, siblings, purge, restore };
 }
 
 export function writeHeaders(

@@ -10,7 +10,6 @@ export async function* allKeys(
   bucket: Pick<BulkBucket, "name" | "isOrdered">,
   prefix?: string,
 ): AsyncGenerator<ItemKey> {
-  // A node of release 0.1 refuses the parameter.
   const items = bucket.isOrdered || undefined;
   let cursor: string | null = null;
   do {

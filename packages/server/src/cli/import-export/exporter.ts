@@ -8,7 +8,7 @@ import { eachAtOnce } from "./pool.js";
 import type { BulkStore, StoredValue } from "./store.js";
 
 /**
- * What `export` does with a key that has siblings. `merge`: exports their merge, or refuses if that leaves a question.
+ * What `export` does with a key that has siblings. `merge`: exports their merge, or all of them if they conflict.
  * `refuse`: leaves the key out and exits with 4. `newest`: exports the newest sibling. `skip`: leaves the key out.
  * `all`: exports all of them, with their histories.
  */
@@ -52,8 +52,10 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
     }
   };
   await eachAtOnce(toRead(), concurrency ?? store.width, async (key) => {
-    const found = await store.read(key, rule === "all");
-    const merged = found.length > 1 && rule === "merge" ? await store.merged(key) : undefined;
+    let found = await store.read(key, rule === "all");
+    const mayMerge = found.length > 1 && rule === "merge";
+    const merged = mayMerge ? await store.merged(key) : undefined;
+    if (mayMerge && merged === undefined) found = await store.read(key, true);
     if (merged !== undefined) summary.merged++;
     else if (found.length > 1) summary.conflicts.push(key);
     const chosen = merged === undefined ? choose(found, rule) : [{ ...merged, expires: lastExpiry(found) }];
@@ -65,5 +67,6 @@ export async function exportAll(store: BulkStore, options: ExportOptions): Promi
 }
 
 function choose(siblings: readonly StoredValue[], rule: SiblingRule): readonly StoredValue[] {
-  return siblings.length <= 1 || rule === "all" ? siblings : rule === "newest" ? siblings.slice(-1) : [];
+  if (siblings.length <= 1 || rule === "all" || rule === "merge") return siblings;
+  return rule === "newest" ? siblings.slice(-1) : [];
 }

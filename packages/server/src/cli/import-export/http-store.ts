@@ -8,7 +8,6 @@ import { CliError } from "../exit.js";
 import { ConnectionError } from "../http/connection-error.js";
 import { allKeys } from "./all-keys.js";
 import { bodyOf, bytesOf, versionsOf, type ImportEntry } from "./entry.js";
-import { OneByOne } from "./release-0.2/one-by-one.js";
 import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore, ListedKey, StoredValue } from "./store.js";
 
@@ -20,7 +19,6 @@ export class HttpStore implements BulkStore {
   readonly width = 32;
   retries = 0;
   readonly withoutHistory: ItemKey[] = [];
-  readonly #oneByOne = new OneByOne();
 
   constructor(
     readonly api: KvorumApi,
@@ -42,8 +40,9 @@ export class HttpStore implements BulkStore {
       return;
     }
     if (existing === "keep" && !isConsistent && (await this.#persist(() => this.api.exists(name, entry)))) return;
-    const each = (): Promise<void> => this.#putEach(entry, blind);
-    await (entry.later === undefined ? each() : this.#oneByOne.unless(() => this.#putSiblings(entry, blind), each));
+    if (entry.later !== undefined) return await this.#putSiblings(entry, blind);
+    const context = blind || isConsistent ? undefined : await this.#persist(() => this.api.context(name, entry));
+    await this.#put(entry, context);
   }
 
   async delete(key: ItemKey): Promise<void> {
@@ -58,7 +57,7 @@ export class HttpStore implements BulkStore {
       const { contentType, expires, history } = version;
       siblings.push({ value, encoding: "base64", contentType, expires, history });
     }
-    const body = Buffer.from(JSON.stringify({ siblings, replace: !blind }));
+    const body = Buffer.from(JSON.stringify({ siblings, replace: !blind, restore: this.bucket.skipsChecks }));
     const idempotencyKey = randomUUID();
     const { historyIgnored } = await this.#persist((attempt) =>
       this.api.putSiblings(this.bucket.name, entry, body, { idempotencyKey, attempt, offer: attempt > 1 }),
@@ -66,33 +65,29 @@ export class HttpStore implements BulkStore {
     if (historyIgnored === true) this.withoutHistory.push({ key: entry.key, sort: entry.sort });
   }
 
-  async #putEach(entry: ImportEntry, blind: boolean): Promise<void> {
-    let context =
-      blind || this.bucket.isConsistent
-        ? undefined
-        : await this.#persist(() => this.api.context(this.bucket.name, entry));
-    // Siblings without a common past would each count as created, and a merge would add up their counters.
-    if (entry.later !== undefined) context ??= await this.#put(entry, undefined);
-    for (const version of versionsOf(entry)) await this.#put(version, context);
-    if (entry.later && entry.history !== undefined) this.withoutHistory.push({ key: entry.key, sort: entry.sort });
-  }
-
   /** All attempts use the same context and idempotency key, so the cluster recognises them as one write. */
-  async #put(entry: ImportEntry, context: string | undefined): Promise<string | undefined> {
+  async #put(entry: ImportEntry, context: string | undefined): Promise<void> {
     const body = await bodyOf(entry);
     const idempotencyKey = randomUUID();
     const { contentType, expires } = entry;
     const ending = expires === null ? { ttl: "none" } : { expires };
     const ifAbsent = this.bucket.isConsistent && this.bucket.existing === "keep";
-    const kept = { context, contentType, ...ending, idempotencyKey, isUnrelated: true, ifAbsent };
-    const stored = await this.#persist((attempt) =>
+    const kept = {
+      context,
+      contentType,
+      ...ending,
+      idempotencyKey,
+      isUnrelated: true,
+      ifAbsent,
+      restore: this.bucket.skipsChecks,
+    };
+    await this.#persist((attempt) =>
       // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
       // asks before it sends the body.
       this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
     ).catch((error: unknown) => {
       if (!(ifAbsent && error instanceof CliError && error.problem.status === 412)) throw error;
     });
-    return stored?.context ?? undefined;
   }
 
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
@@ -118,8 +113,8 @@ export class HttpStore implements BulkStore {
     const { siblings } = (await this.api.envelope(this.bucket.name, key)).envelope;
     if (withHistory && siblings.length > 1) {
       const exported = await this.#persist(() => this.api.exportSiblings(this.bucket.name, key));
-      if (exported !== undefined) return exported;
-      this.withoutHistory.push(key);
+      // The key may have been deleted just now.
+      return exported ?? [];
     }
     return siblings.toSorted((a, b) => a.timestamp - b.timestamp);
   }
@@ -129,8 +124,8 @@ export class HttpStore implements BulkStore {
       const { status, body, headers } = await this.#persist(() => this.api.get(this.bucket.name, key, { merge: true }));
       return status === 200 ? { ...valueDocument(body), contentType: headers["content-type"] ?? "" } : undefined;
     } catch (error) {
-      // The node runs 0.1, the key was deleted just now, or its versions are too large to be merged.
-      if (error instanceof CliError && [400, 404, 413].includes(error.problem.status ?? 0)) return undefined;
+      // The key was deleted just now, or its versions are too large to be merged.
+      if (error instanceof CliError && [404, 413].includes(error.problem.status ?? 0)) return undefined;
       throw error;
     }
   }

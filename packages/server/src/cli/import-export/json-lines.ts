@@ -3,8 +3,16 @@
  * such values and their `"history"`, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
  */
 import type { ItemKey } from "@kvorum/client";
-import type { BucketChange, BucketConfig } from "@kvorum/core";
-import { expiresProblem, isLost, keyNamesProblem, mayRound, nestingProblem, numbersOf } from "@kvorum/core/checks";
+import type { BucketChange, BucketConfig, EverySetting } from "@kvorum/core";
+import {
+  expiresProblem,
+  isLost,
+  keyNamesProblem,
+  mayRound,
+  nestingProblem,
+  numbersOf,
+  settingNames,
+} from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE, JSON_TYPE } from "./content-types.js";
 import type { ImportEntry } from "./entry.js";
 import { compact, fieldText, isObject, partsOf } from "./input/json-parts.js";
@@ -92,34 +100,43 @@ function decode(value: string, encoding: unknown): Buffer | string {
   return bytes.toString("base64").replace(/=+$/, "") === plain ? bytes : `has a "value" that is not base64`;
 }
 
-/** A line of settings that was edited by hand may have only some of these fields. */
-const SETTINGS = ["consistency", "ordered", "conflicts", "r", "w", "ttl", "merge", "changes"];
-
-/** Undefined if the line is not one of settings. The server checks their values. */
+/** Undefined if the line is not one of settings. The server checks their values, and a line may have only some. */
 export function settingsOf(fields: Fields): BucketChange | undefined {
   const { settings } = fields;
-  return isObject(settings) && SETTINGS.some((name) => name in settings) && Object.keys(fields).length === 1
+  return isObject(settings) && settingNames.some((name) => name in settings) && Object.keys(fields).length === 1
     ? (settings as BucketChange)
     : undefined;
 }
 
 /** Without `n`, which belongs to the cluster. */
-export function settingsLine({ conflicts, r, w, ttl, merge, changes, indexes, consistency, ordered }: BucketConfig): {
+export function settingsLine({
+  conflicts,
+  r,
+  w,
+  ttl,
+  merge,
+  changes,
+  indexes,
+  schema,
+  consistency,
+  ordered,
+}: BucketConfig): {
   readonly settings: BucketChange;
 } {
-  const kind = { ...(consistency === "consistent" && { consistency }), ...(ordered === true && { ordered }) };
-  return {
-    settings: {
-      ...kind,
-      conflicts,
-      r,
-      w,
-      ttl: ttl ?? null,
-      ...(merge && { merge }),
-      ...(changes && { changes }),
-      ...(indexes && { indexes }),
-    },
-  };
+  // JSON leaves out the settings that are undefined.
+  const settings = {
+    consistency: consistency === "consistent" ? consistency : undefined,
+    ordered: ordered || undefined,
+    conflicts,
+    r,
+    w,
+    ttl: ttl ?? null,
+    merge,
+    changes,
+    indexes,
+    schema,
+  } satisfies EverySetting;
+  return { settings: settings as BucketChange };
 }
 
 export interface LineStyle {

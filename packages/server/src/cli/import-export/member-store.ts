@@ -161,13 +161,7 @@ export class MemberStore implements BulkStore {
   /** The next page is requested while the caller handles the last one. */
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
     if (this.bucket.isOrdered) return yield* this.#items(prefix);
-    // Members of an earlier release don't know this request, and end the connection.
-    const first = await this.#page(prefix, undefined).catch(() => undefined);
-    if (first === undefined) {
-      for await (const { key } of allKeys(this.api, this.bucket, prefix)) yield [{ key, only: undefined }];
-      return;
-    }
-    let page: ValuePage | undefined = first;
+    let page: ValuePage | undefined = await this.transport.reading(() => this.#page(prefix, undefined));
     while (page !== undefined) {
       const next: Promise<ValuePage> | undefined = this.#pageAfter(page, prefix);
       // If the caller ends the list, this page is not awaited.

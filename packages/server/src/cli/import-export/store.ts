@@ -13,6 +13,8 @@ export interface BulkBucket {
    * also a deleted one. So the write follows the key's tombstone, and merges with those of clients that read the key earlier.
    */
   readonly existing?: "replace" | "keep" | undefined;
+  /** Set by a restore into a bucket that checks its values. A backup may have some that it would refuse from a client. */
+  readonly skipsChecks?: true | undefined;
 }
 
 export interface Gathering {

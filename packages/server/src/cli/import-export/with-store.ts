@@ -16,7 +16,10 @@ export async function withStore<T>(
 ): Promise<T> {
   // Undefined if the token may not see the members.
   const view = await api.cluster().catch(() => undefined);
-  const store = (view && (await MemberStore.open(api, bucket, view))) ?? new HttpStore(api, bucket, view?.cluster);
+  // Only HTTP can pass the checks by.
+  const store =
+    (view && !bucket.skipsChecks ? await MemberStore.open(api, bucket, view) : undefined) ??
+    new HttpStore(api, bucket, view?.cluster);
   try {
     return await work(store);
   } finally {

@@ -1,7 +1,7 @@
 /** Reads what `link add` needs to call another site: the link's token, and that site's authority. */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { checkTls } from "@kvorum/client/tls";
+import { checkTls } from "@kvorum/client/internal/tls";
 import { tokenIdOf } from "@kvorum/core/checks";
 import { savedText } from "../../config/typed-text.js";
 import type { Cli } from "../cli.js";

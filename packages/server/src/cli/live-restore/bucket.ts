@@ -69,7 +69,8 @@ export class Bucket implements Collection {
       latest = summary;
       onWritten(count);
     };
-    const bucket = { ...bulkBucketOf(to), existing: existing === "unexpected" ? undefined : existing };
+    const skipsChecks = to.settings["schema"] || to.settings["merge"] ? (true as const) : undefined;
+    const bucket = { ...bulkBucketOf(to), existing: existing === "unexpected" ? undefined : existing, skipsChecks };
     const { stopped, failed, tooLarge } = await withStore(this.api, bucket, (store) =>
       importAll(store, source(), { blind: false, onProgress }),
     );

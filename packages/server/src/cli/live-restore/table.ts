@@ -129,11 +129,7 @@ export class Table implements Collection {
   #standing(): Promise<Standing | undefined> {
     return persistently(async () => {
       const reply = expect(await this.api.http.send({ method: "GET", path: `${this.#path}/definition` }), 200, 404);
-      const document = jsonOf(reply);
-      if (reply.status === 200) return document as unknown as Standing;
-      if (document["type"] === "urn:kvorum:not-found") return undefined;
-      const detail = `${this.api.http.url} can't restore tables: upgrade the cluster to 0.4.0 or later`;
-      throw failedError("not-restored", "Not restored", detail);
+      return reply.status === 200 ? (jsonOf(reply) as unknown as Standing) : undefined;
     });
   }
 }

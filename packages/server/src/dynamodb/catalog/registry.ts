@@ -2,7 +2,7 @@
  * Orders the changes of tables. Each name has a register with the table of that name and its tags, so of two
  * simultaneous creations one wins (I446). What the register has decided is then published for all catalogs.
  */
-import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK } from "@kvorum/core";
 import type {
   Ballot,
@@ -24,13 +24,10 @@ import type { Table } from "../model/table.js";
 import { asked, NodeFailure } from "../../base/node-failure.js";
 import { encodeTable, type Catalog } from "./catalog.js";
 import { CHANGE_TABLE, replacing, type Answer, type CatalogEntry, type Named, type TableChange } from "./entry.js";
-import { listedAnswer, withoutOldLists } from "./release-0.2/listed-changes.js";
 
 export interface PendingOperation {
   /** The same for each attempt of one change. */
   readonly name?: OperationName;
-  /** Its name in the lists that release 0.2 has stored. */
-  readonly listedId?: string | undefined;
   /** Of a retry: at most how long ago the first attempt began. */
   readonly ageMs?: number | undefined;
   /** Until then, on the monotonic clock, failures that may pass are waited out. */
@@ -59,7 +56,6 @@ interface Change {
   /** The table's. */
   readonly name: string;
   readonly operation: OperationName;
-  readonly listedId: string;
   readonly isRetry: boolean;
   readonly requester: Requester | undefined;
   /** Of the first attempt, on the monotonic clock. */
@@ -119,19 +115,18 @@ export class Registry {
     pending: PendingOperation,
     edit: (before: Named) => Named,
   ): Promise<Omit<Answer, "refusal">> {
-    const { name: operation = newName(), listedId = randomUUID(), ageMs, requester } = pending;
+    const { name: operation = newName(), ageMs, requester } = pending;
     const beganAtMs = this.#options.clock.monotonicMs() - (ageMs ?? 0);
     const change: Change = {
       name,
       operation,
-      listedId,
       isRetry: ageMs !== undefined,
       requester,
       beganAtMs,
       mayBeDecided: false,
     };
     try {
-      const answer = await this.#held(pending, () => this.#unpaused(pending, () => this.#try(change, edit)));
+      const answer = await this.#held(pending, () => this.#try(change, edit));
       if (answer.refusal !== undefined) throw new DynamoError(answer.refusal.type, answer.refusal.message);
       return answer;
     } catch (error) {
@@ -147,7 +142,7 @@ export class Registry {
   async #try(change: Change, edit: (before: Named) => Named): Promise<Answer> {
     const stored = await this.#read(change.name);
     const { entry } = stored;
-    const first = await this.#firstAnswer(change, entry);
+    const first = await this.#firstAnswer(change);
     if (first?.refusal !== undefined) return first;
     if (first !== undefined) {
       change.mayBeDecided = true;
@@ -194,10 +189,8 @@ export class Registry {
     return answer;
   }
 
-  /** Undefined if no attempt was decided so far, and so none is part of `entry`. */
-  async #firstAnswer(change: Change, entry: CatalogEntry): Promise<Answer | undefined> {
-    const listed = listedAnswer(entry, change.listedId);
-    if (listed !== undefined) return listed;
+  /** Undefined if no attempt was decided so far. */
+  async #firstAnswer(change: Change): Promise<Answer | undefined> {
     try {
       const { result } = await this.#runChange(change, ONLY_ASKING);
       if (result.length === 0) throw new DynamoError("InternalServerError", FORGOTTEN);
@@ -219,19 +212,10 @@ export class Registry {
   ): Promise<Ran> {
     const written = { ...(next ?? entry), cluster: this.#cluster };
     const bytes = Buffer.from(JSON.stringify(answer));
-    const write = replacing(version, next && withoutOldLists(written, this.#options.clock.wallMs()));
+    const write = replacing(version, next && written);
     const ran = await this.#runChange(change, { ...write, answer: bytes });
     if (!bytes.equals(ran.result)) throw new NodeFailure(OVERTAKEN);
     return ran;
-  }
-
-  /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */
-  #unpaused(pending: PendingOperation, attempt: () => Promise<Answer>): Promise<Answer> {
-    return new Promise((resolve, reject) => {
-      const giveUp = (failure: Failure): void => reject(new NodeFailure(failure));
-      const step = (ended: () => void): void => resolve(attempt().finally(ended));
-      this.#options.node.backupPauses.run(step, { untilMs: pending.deadlineAtMs, giveUp });
-    });
   }
 
   /** Otherwise a change that has failed would take effect with the next one of its name, perhaps months later. */

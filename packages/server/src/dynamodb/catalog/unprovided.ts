@@ -28,7 +28,7 @@ export function logUnprovided(catalog: Catalog, provided: readonly Provision[], 
   });
 }
 
-/** Lines for the risk report. `reports`: JSON by member. One of `members` without a report runs an earlier release. */
+/** Lines for the risk report. `reports`: JSON by member. */
 export function statedLines(
   catalog: Pick<Catalog, "all">,
   members: readonly string[],

@@ -21,7 +21,8 @@ export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: 
   if (!isChunked && request.complete && request.readableLength === announcedBytes) {
     // A small body usually arrives with its headers, and needs no listeners.
     exchange.received(announcedBytes);
-    return done(request.read() as Buffer);
+    // Without a size, `read` would return only the first chunk.
+    return done(request.read(announcedBytes) as Buffer);
   }
   exchange.askForBody();
   exchange.connection.expects(true);

@@ -10,6 +10,7 @@ import type { HttpContext } from "./context.js";
 import { answerAndLinger } from "./linger.js";
 import type { CorsRules } from "./origins.js";
 import { RequestReads, type ReadPlan } from "./reading.js";
+import { OPEN_TO_PROXIES, refusalOfForwarded } from "./proxies.js";
 import { Refusal, type HttpProblem } from "./refusal.js";
 import { Reservation } from "./room.js";
 
@@ -204,7 +205,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     // with errors.
     if (forPage !== undefined)
       for (const [name, value] of Object.entries(forPage)) this.response.setHeader(name, value as string);
-    const refusal = origins.refusalOf(headers, route);
+    const isGuarded = origins.allowsProxies() || OPEN_TO_PROXIES.test(route);
+    const refusal = (isGuarded ? undefined : refusalOfForwarded(this.request)) ?? origins.refusalOf(headers, route);
     if (refusal !== undefined) throw new Refusal("forbidden", refusal);
     const preflight = origins.preflightHeadersFor(method, headers, cors);
     if (preflight !== undefined) this.send(204, preflight, undefined);

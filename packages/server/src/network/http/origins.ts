@@ -18,6 +18,8 @@ export interface OriginOptions {
   readonly isCertified?: (host: string) => boolean;
   /** The origins of web pages that may use this node, such as `https://app.example` or `https://*.app.example`. */
   readonly corsOrigins: readonly string[];
+  /** Whether the node asks for tokens or runs with `--insecure`. Otherwise it refuses requests from a proxy. */
+  readonly allowsProxies?: () => boolean;
 }
 
 /** What an allowed page may send to an API, and read of its answers. Each is a list with commas. */
@@ -48,8 +50,10 @@ export class Origins {
   readonly #corsOrigins: AllowedOrigins;
   readonly #isCertified: OriginOptions["isCertified"];
   readonly #judged = new Set<string>();
+  readonly allowsProxies: () => boolean;
 
-  constructor({ hosts, corsOrigins, isCertified }: OriginOptions) {
+  constructor({ hosts, corsOrigins, isCertified, allowsProxies = () => true }: OriginOptions) {
+    this.allowsProxies = allowsProxies;
     this.#isCertified = isCertified;
     this.#hosts = new Set(hosts.map(comparable));
     this.#corsOrigins = new AllowedOrigins(corsOrigins);

@@ -17,7 +17,7 @@ import { ReadRoom } from "./reading.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 import { RequestGroups } from "./request-groups.js";
 import { Room } from "./room.js";
-import { responseToUpgrade, UpgradableRequest } from "./upgrades.js";
+import { responseToUpgrade, takesUpgrade } from "./upgrades.js";
 
 export interface HttpServerOptions {
   readonly clock: Clock;
@@ -90,9 +90,9 @@ export class HttpServer {
   /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
   async listen(api: HttpApi, host: string, port: number): Promise<AddressInfo> {
     const { limits, connections, groups } = this.context;
-    const server: Server = createServer<typeof IncomingMessage>({
+    const server: Server = createServer({
       maxHeaderSize: limits.httpHeaderBytesMax,
-      IncomingMessage: UpgradableRequest,
+      shouldUpgradeCallback: takesUpgrade,
     });
     server.headersTimeout = limits.httpHeadTimeoutMs;
     server.requestTimeout = limits.httpReceiveTimeoutMs;

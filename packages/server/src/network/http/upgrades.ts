@@ -1,28 +1,20 @@
 /** Lets an API change a connection to WebSocket. Until then the request is like any other, with its checks and its errors. */
-import { IncomingMessage, ServerResponse } from "node:http";
+import { ServerResponse, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { ServerOptions, WebSocket } from "ws";
 
+const upgraded = new WeakSet<IncomingMessage>();
+
 /**
- * A server that listens for upgrades stops parsing after each request that offers one. But curl and Java offer h2c
- * with ordinary requests, which have bodies and successors. Node 20 has no `shouldUpgradeCallback`, and decides by
- * the property `upgrade`.
+ * Whether to accept a request's offer of an upgrade, after which the server parses no further request. curl and Java
+ * offer h2c with ordinary requests, which have bodies and successors.
  */
-export class UpgradableRequest extends IncomingMessage {
-  /** Only declared, because the constructor of the base class sets it. */
-  declare private offersUpgrade: boolean | null;
-
-  get upgrade(): boolean {
-    if (this.offersUpgrade !== true) return false;
-    const { method, headers, url = "" } = this;
-    if (method !== "GET") return method === "CONNECT";
-    const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
-    return !hasBody && headers.upgrade?.toLowerCase() === "websocket" && UPGRADED_PATH.test(url);
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.offersUpgrade = isOffered;
-  }
+export function takesUpgrade(request: IncomingMessage): boolean {
+  const { method, headers, url = "" } = request;
+  const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
+  if (method === "GET" && !hasBody && headers.upgrade?.toLowerCase() === "websocket" && UPGRADED_PATH.test(url))
+    upgraded.add(request);
+  return isUpgrade(request);
 }
 
 /** Other routes ignore the offer. Their long answers need the parts of Node's server that an upgrade takes away. */
@@ -30,7 +22,7 @@ const UPGRADED_PATH = /^\/v1\/(?:link|client)(?:\?|$)/;
 
 /** Whether Node has left the request's socket to its handler. */
 export function isUpgrade(request: IncomingMessage): boolean {
-  return request instanceof UpgradableRequest && request.upgrade;
+  return upgraded.has(request);
 }
 
 /** Node makes no response for such a request. This one closes the connection. `head`: the bytes behind the request. */

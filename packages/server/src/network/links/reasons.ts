@@ -1,13 +1,13 @@
 /** Says why a call to another site has failed, and whether waiting may help. */
 import type { IncomingMessage } from "node:http";
-import { datesAdvice } from "@kvorum/client/tls";
+import { datesAdvice } from "@kvorum/client/internal/tls";
 
 export interface Ending {
   readonly reason: string;
   readonly isRefused: boolean;
 }
 
-/** Names the protocol in refusals of `GET /v1/link`. Those of proxies and of earlier releases lack it. */
+/** Names the protocol in refusals of `GET /v1/link`. Those of proxies and of other paths lack it. */
 export const LINK_HEADER = "Kvorum-Link";
 
 export const offline = (reason: string): Ending => ({ reason, isRefused: false });
@@ -45,7 +45,7 @@ export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: 
   if (detail === undefined) return refused(`${said}, but not as Kvorum does; check the address, and any proxy there`);
   // A cluster that asks for tokens answers 401 for a path that it does not know.
   if ((status === 401 || status === 404) && headers[LINK_HEADER.toLowerCase()] === undefined)
-    return refused(`${said}: it runs a release before 0.3, which has no links, or the address has a wrong path`);
+    return refused(`${said}: the address has a wrong path, or a proxy there refuses the link`);
   return refused(`${said}: ${detail}`);
 }
 

@@ -1,5 +1,4 @@
 /** Which certificates a calling site accepts (I652). */
-import { readFileSync } from "node:fs";
 import { checkServerIdentity, createSecureContext, type ConnectionOptions } from "node:tls";
 import { hostOf } from "./target.js";
 
@@ -19,16 +18,6 @@ export function trustFor(url: URL, ca: string | undefined): Trust {
   if (ca === undefined) return trust;
   // The option `ca` would replace the default store, and `rootCertificates` lacks those of the system.
   const secureContext = createSecureContext({ allowPartialTrustChain: true });
-  for (const pem of [ca, ...extraAuthorities()]) (secureContext.context as NativeContext).addCACert(pem);
+  (secureContext.context as NativeContext).addCACert(ca);
   return { ...trust, secureContext };
-}
-
-/** Node.js 20 leaves these out of a store to which a certificate is added. */
-function extraAuthorities(): string[] {
-  try {
-    return [readFileSync(process.env["NODE_EXTRA_CA_CERTS"] ?? "", "utf8")];
-  } catch {
-    // Node.js has warned at its start if the variable names no readable file.
-    return [];
-  }
 }

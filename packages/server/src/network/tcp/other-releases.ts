@@ -1,25 +1,15 @@
-/** Tells the operator, and the other side, when this node meets a release with which it cannot work (decision 47). */
-import {
-  FIRST_RELEASE,
-  firstReleaseIn,
-  frameFor,
-  FULL_STOP,
-  PROBE_NAME,
-  protocolOf,
-  runsFirstRelease,
-  THIS_RELEASE,
-} from "@kvorum/client/internal";
-import { allMessages, isSpoken, Writer, type Address, type Clock, type Log, type TextCodec } from "@kvorum/core";
-import { parseAddress } from "../../config/address.js";
+/**
+ * Tells the operator, and the other side, when a connection begins with a frame of a protocol version that this node
+ * cannot read (decision 47).
+ */
+import { isSpoken, PROTOCOL_VERSION, RELEASE, tooOld, type Clock, type Log, type TextCodec } from "@kvorum/core";
+import { frameIn, headerOf, HELLO } from "./any-protocol.js";
 import { Turns } from "./turns.js";
 
-const IN_TURN = "upgrade the older side one release at a time; see docs/guide/upgrading.md";
 const LINES_MAX = 16;
-const PROBES_MAX = 64;
 
 export class OtherReleases {
   readonly #lines: Turns;
-  readonly #probes: Turns;
 
   constructor(
     readonly log: Log,
@@ -27,34 +17,25 @@ export class OtherReleases {
     clock: Clock,
   ) {
     this.#lines = new Turns(clock, LINES_MAX);
-    this.#probes = new Turns(clock, PROBES_MAX);
   }
 
-  /** `first`: the first bytes of a connection from `host`. Returns the refusal, in the other side's protocol; undefined if there is no reason for one. */
+  /**
+   * Returns the refusal, in the other side's protocol, if one is due. `first` are the first bytes of a connection from
+   * `host`.
+   */
   refusalFor(first: Buffer, host: string): Uint8Array | undefined {
-    const protocol = protocolOf(first);
-    const old = firstReleaseIn(first);
-    if (protocol === undefined || (old === undefined && isSpoken(protocol))) return undefined;
-    const [theirs, steps] = old ? [FIRST_RELEASE, FULL_STOP] : [`a kvorum of protocol ${protocol}`, IN_TURN];
-    // The names of clients are not unique, and those of members are.
-    const key = `${host} ${old?.role === "client" ? "" : old?.name}`;
-    if (old?.name !== PROBE_NAME) this.#report(key, { address: host, ...old, theirs, steps });
-    const reason = new Writer(this.text);
-    reason.string(`${theirs} cannot work with this node, ${THIS_RELEASE}: ${steps}`);
-    return frameFor(protocol, allMessages.numberOf("refused"), reason.take());
+    const header = headerOf(first);
+    if (header?.kind !== HELLO || isSpoken(header.protocol)) return undefined;
+    const reason = header.protocol < PROTOCOL_VERSION ? tooOld("client", host) : tooNew(header.protocol);
+    if (this.#lines.take(host))
+      this.log("error", "met a release that cannot work with this one", { address: host, reason });
+    return frameIn(header.protocol, this.text, { kind: "refused", reason });
   }
+}
 
-  /** The process at this address has ended a connection without an answer to the greeting. */
-  cutOffBy(address: Address): void {
-    const target = parseAddress(address);
-    if (target === undefined || !this.#probes.take(address)) return;
-    void runsFirstRelease(target).then(
-      (isOld) => isOld && this.#report(address, { address, role: "member", theirs: FIRST_RELEASE, steps: FULL_STOP }),
-    );
-  }
-
-  #report(key: string, { steps, ...about }: Readonly<Record<string, string>>): void {
-    if (!this.#lines.take(key)) return;
-    this.log("error", "met a release that cannot work with this one", { ...about, ours: THIS_RELEASE, steps });
-  }
+function tooNew(protocol: number): string {
+  return (
+    `a kvorum of protocol ${protocol} cannot work with this node, kvorum ${RELEASE} (protocol ${PROTOCOL_VERSION}): ` +
+    "upgrade the older side one release at a time; see docs/guide/upgrading.md"
+  );
 }

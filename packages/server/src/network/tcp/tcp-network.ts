@@ -307,10 +307,6 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
         reason,
       });
     }
-    // The first release had no TLS.
-    const mayBeOld = session.side === "opener" && !session.isGreeted && this.#options.tls?.isOptional !== false;
-    if (mayBeOld && session.pipe.isCutOff && this.#whenClosed === undefined)
-      this.#otherReleases.cutOffBy(session.address);
     if (session.side === "acceptor") this.#counts.inbound--;
     else this.#lose(session);
     this.#finishClose();

@@ -7,7 +7,7 @@ import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
-import { checkTls, namedIn, type CheckedTls, type Link, type PemFile } from "@kvorum/client/tls";
+import { checkTls, namedIn, type CheckedTls, type Link, type PemFile } from "@kvorum/client/internal/tls";
 import { CERTIFICATE_WARNING_MS, type CertificateReport, type Clock, type Log } from "@kvorum/core";
 import { operands } from "@kvorum/core/checks";
 import { ConfigError } from "../../config/config-error.js";

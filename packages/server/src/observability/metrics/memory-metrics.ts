@@ -47,12 +47,6 @@ export function addMemoryMetrics(registry: Registry, report: () => MemoryReport)
       "Memory used by Merkle trees, in addition to the budget",
       (now) => now.hashTreeBytes,
     ],
-    // Dashboards for 0.2.0 ask for these.
     ["kvorum_order_cache_bytes", "Memory used by the sorted index", (now) => now.shares.order.usedBytes],
-    [
-      "kvorum_table_index_bytes",
-      "Always 0, because the indexes of tables are stored on disk in the sorted index",
-      () => 0,
-    ],
   ]);
 }

@@ -294,7 +294,7 @@ export class NodeMetrics {
       ],
       [
         "kvorum_index_lists_cut_total",
-        `Arrays that an index truncated at ${limits.indexElementsMax} distinct elements, during a write or an ` +
+        `Arrays that an index truncated at ${limits.indexDocumentBytesMax / 2 ** 20} MiB of entries, during a write or an ` +
           "index build. Queries do not find the remaining elements",
         (now) => now.indexListsCut,
       ],

@@ -37,7 +37,6 @@ export class RequestMeter {
     const startedMs = this.clock.monotonicMs();
     return {
       hello: link.hello,
-      protocol: link.protocol,
       hangup: link.hangup,
       certified: link.certified,
       address: link.address,
@@ -68,6 +67,7 @@ export class RequestMeter {
     };
     return {
       watches: api.watches,
+      subscriptions: api.subscriptions,
       cluster: () => api.cluster(),
       keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
       bucketConfig: (bucket) => api.bucketConfig(bucket),

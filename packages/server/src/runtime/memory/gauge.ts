@@ -15,13 +15,16 @@ const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
 const LEFT = { collect: 1.3, near: 1, free: 0.7, refuse: 0.4, endWorkers: 0.15 } as const;
 /**
  * A worker cannot use what the node's allocator has kept. So this much counts for the workers even while none runs, as far as
- * the limit is above its minimum.
+ * the limit is above its minimum. A few requests leave the share `spare` of it unused.
  */
-const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3 } as const;
+const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3, spare: 0.5 } as const;
 /** Parsed, copied and sent to the replicas, a request takes about so many times its size. Two thirds of it are buffers. */
 const COST = { times: 6, buffers: 2 / 3 } as const;
-/** The cost, in margins, that is admitted at once while only the allocator's kept memory puts the node near its limit. */
-const FEW_REQUESTS = 0.15;
+/**
+ * The cost that is admitted at once while only the allocator's kept memory puts the node near its limit. It must cover
+ * one patch of the largest document, which asks at each of its steps, or that would be refused for ever.
+ */
+const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
 /** After this time, the measurement is taken to include the cost of an admitted request. */
 const RESERVED_MS = 250;
 /** The time between measurements while no large request comes, and for `BUSY_MS` after one. */
@@ -136,8 +139,10 @@ export class Gauge implements MemoryGauge {
     const { reusableBytes } = this.#now;
     const newBytes = costBytes - Math.min(reusableBytes, costBytes * COST.buffers);
     if (this.hasRoomFor(newBytes)) return true;
-    const isShort = this.#isBeyond(LEFT.near, -reusableBytes) || this.#isBeyond(LEFT.endWorkers, newBytes);
-    return !isShort && costBytes <= this.#marginBytes * FEW_REQUESTS;
+    const isShort =
+      this.#isBeyond(LEFT.near, -reusableBytes) ||
+      this.#isBeyond(LEFT.endWorkers, newBytes, this.#workerBytes * (1 - WORKER.spare));
+    return !isShort && costBytes <= Math.max(this.#marginBytes * FEW_REQUESTS.margins, FEW_REQUESTS.bytesMin);
   }
 
   #refuse(nowMs: number): false {
@@ -197,9 +202,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /** Whether fewer than so many margins would be left with `moreBytes` in use. */
-  #isBeyond(margins: number, moreBytes = 0): boolean {
+  #isBeyond(margins: number, moreBytes = 0, workerBytes = this.#workerBytes): boolean {
     const { totalBytes, residentBytes } = this.#now;
-    const usedBytes = Math.max(totalBytes, residentBytes + this.#workerBytes);
+    const usedBytes = Math.max(totalBytes, residentBytes + workerBytes);
     return this.#limitBytes - usedBytes - moreBytes < this.#marginBytes * margins;
   }
 }

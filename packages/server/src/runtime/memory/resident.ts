@@ -7,13 +7,17 @@ const FILES_KIB_MAX = 64 * 1024;
 /** What Node.js takes beside its heap and its buffers. */
 const NODE_BYTES = 96 * 1024 * 1024;
 
-/** In bytes. Undefined if the system has no `/proc`, or the process has ended. */
+/**
+ * In bytes. A worker's mapped files do not count, because they are the pages of Node.js that its node has too. Undefined
+ * if the system has no `/proc`, or the process has ended.
+ */
 export function residentBytesOf(pid: number | "self"): number | undefined {
   try {
     const status = readFileSync(`/proc/${pid}/status`, "latin1");
     const [, all] = /^VmRSS:\s*(\d+)/m.exec(status) ?? [];
     const [, files = 0] = /^RssFile:\s*(\d+)/m.exec(status) ?? [];
-    return all === undefined ? undefined : 1024 * (Number(all) - Math.max(0, Number(files) - FILES_KIB_MAX));
+    const counted = pid === "self" ? FILES_KIB_MAX : 0;
+    return all === undefined ? undefined : 1024 * (Number(all) - Math.max(0, Number(files) - counted));
   } catch {
     return undefined;
   }

@@ -1,5 +1,5 @@
 /** A worker process: computes what its node sends, and ends when the node has gone (decision 80). */
-import { createPrimitives, mergeText } from "@kvorum/client/internal";
+import { createPrimitives, mergeText, schemaValidator } from "@kvorum/client/internal";
 import { computedHere, VersionVector, type Computation } from "@kvorum/core";
 import { version } from "../../base/version.js";
 import { computations } from "./computations.js";
@@ -20,7 +20,12 @@ function revived(input: unknown): unknown {
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
 
 void createPrimitives().then((plain) => {
-  const primitives = { ...plain, mergeText, onMistake: (name: string, mistake: unknown) => report({ name, mistake }) };
+  const primitives = {
+    ...plain,
+    mergeText,
+    schemas: schemaValidator,
+    onMistake: (name: string, mistake: unknown) => report({ name, mistake }),
+  };
   process.on("message", ({ name, input }: Order) => {
     const computation = computations.find((each) => each.name === name) as Computation<unknown, unknown>;
     const outcome = computedHere(primitives, computation, revived(input));

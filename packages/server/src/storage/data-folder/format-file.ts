@@ -22,13 +22,14 @@ export function isFormatLeftover(name: string): boolean {
 }
 
 /** The format that this version reads and writes. */
-export const FORMAT = 7;
+export const FORMAT = 8;
 export const FORMAT_OF_RELEASE_02 = 4;
 export const FORMAT_OF_RELEASE_03 = 5;
+export const FORMAT_OF_RELEASE_04 = 6;
 /** The format of the first release. Folders from this one on are migrated. */
 const OLDEST = 2;
 
-/** Whether the records of a folder must be converted. Formats 4 to 7 only add to format 3. */
+/** Whether the records of a folder must be converted. Formats 4 to 8 only add to format 3. */
 export function needsConversion(format: number): boolean {
   return format === OLDEST;
 }

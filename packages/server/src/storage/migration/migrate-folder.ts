@@ -7,6 +7,7 @@ import { DataFolderError } from "../data-folder/errors.js";
 import {
   FORMAT,
   FORMAT_OF_RELEASE_03,
+  FORMAT_OF_RELEASE_04,
   markMigrated,
   markMigrating,
   needsConversion,
@@ -39,7 +40,8 @@ export async function openMigrated(
   if (isConverted) await refuseFormat2Holder(path);
   const opened = await openStorage(storagePath, primitives, log);
   try {
-    const isNoted = await noteUpgrade(opened, format, primitives);
+    // A later folder may have the note already, with the time of its own upgrade.
+    const isNoted = format > FORMAT_OF_RELEASE_04 || (await noteUpgrade(opened, format, primitives));
     const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
     // Otherwise the next start tries again. A node must also start on a full disk.
     if (isNoted && isWhole) await markMigrated(path);

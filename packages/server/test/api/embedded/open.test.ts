@@ -1,5 +1,4 @@
 /** A node inside the program: alone, as a member of a cluster, and with invalid options. */
-import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -159,11 +158,10 @@ test.each<[Partial<OpenOptions>, string]>([
   expect(String(error)).toContain(named);
 });
 
-test("an option that is none of Kvorum's gets a warning", async () => {
-  const warned = once(process, "warning");
-  const node = await open({ data: await folder(), gossip_interval: "1s" } as OpenOptions);
-  await node.close();
-  expect(String(await warned)).toContain("open() ignores gossip_interval; did you mean gossipInterval?");
+test("an option that is none of Kvorum's is refused", async () => {
+  await expect(open({ data: await folder(), gossip_interval: "1s" } as OpenOptions)).rejects.toThrow(
+    "open() has no option gossip_interval; did you mean gossipInterval?",
+  );
 });
 
 test("an update may be as large as the node's setting allows", async () => {

@@ -1,10 +1,11 @@
 /** Derives a client's messages of any kind from the generator that each kind has, and sends them as they are. */
 import { connect } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Writer } from "../../../../core/src/base/bytes.js";
 import { idOf, keyKindOf } from "../../../../core/src/base/key-id.js";
 import { encodeFrame, FrameParser, NO_CLUSTER } from "../../../../core/src/wire/frame.js";
-import { allMessages, type Message } from "../../../../core/src/wire/messages.js";
+import { allMessages } from "../../../../core/src/wire/all-messages.js";
+import type { Message } from "../../../../core/src/wire/messages.js";
 import { testPrimitives } from "../../../../core/test/primitives.js";
 import { messagesByKind } from "../../../../core/test/wire/arbitrary/messages.js";
 import { count } from "../../../../core/test/counts.js";
@@ -36,8 +37,8 @@ const LEFT_OUT = new Set(
 );
 
 /** Messages for ada's keys, and the same with each single text or byte string replaced by one that means others' keys. */
-export function messagesOf(kind: Message["kind"]): Message[] {
-  const samples = fc.sample(messagesByKind[kind], { numRuns: count(6, 60), seed: 87 });
+export async function messagesOf(kind: Message["kind"]): Promise<Message[]> {
+  const samples = await fc.sample(messagesByKind[kind], { numRuns: count(6, 60), seed: 87 });
   const messages = Object.entries(SHARED).flatMap(([bucket, settings]) => {
     const keyKind = keyKindOf("consistency" in settings, "ordered" in settings);
     const id = (key: string, within = bucket) => idOf(testPrimitives, within, key, keyKind);

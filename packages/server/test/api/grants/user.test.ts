@@ -34,7 +34,8 @@ test("I1028: a grant for one key is enough for documents and their collection", 
   await events.return(undefined);
   await eve.patch("1", { set: { "/n": 2 } });
   const seen = await eve.get("1");
-  for (const title of ["milk", "tea"]) await eve.put("1", { n: 2, title }, { context: seen.context });
+  for (const title of ["milk", "tea"])
+    await eve.put("1", { n: 2, title }, { context: seen.context, idempotencyKey: title });
   const open = await eve.get("1");
   expect(open.questions).toHaveLength(1);
   await eve.decide("1", { "/title": "milk" }, { context: open.context });

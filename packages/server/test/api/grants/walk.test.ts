@@ -5,11 +5,12 @@
  */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { signGrant } from "kvorum";
+import { asPurging } from "../../../../core/src/versions/operation.js";
 import { descriptors, type Message } from "../../../../core/src/wire/messages.js";
 import { routes } from "../../../src/api/rest/rest-api.js";
 import { greet, messagesOf, shown } from "./client-messages.js";
 import { requestsFor } from "./http-requests.js";
-import { CLOSED, openUsers, OTHER, reveals, type Users } from "./users.js";
+import { CLOSED, openUsers, OTHER, reveals, SHARED, type Users } from "./users.js";
 
 let users: Users;
 let before: unknown;
@@ -46,6 +47,9 @@ const SERVED = [
   "ring",
   "ping",
 ];
+
+/** The random name of a read, and the time. */
+const VARYING = /"context":"\w{24}|"(requestId|instance|now)":("[^"]*"|\d+)/g;
 
 interface Result {
   readonly request: string;
@@ -92,7 +96,7 @@ test.each(ofClients)(
     const client = await greet(users.node.address as string, users.grant);
     onTestFinished(client.close);
     const results: Result[] = [];
-    for (const message of messagesOf(kind as Message["kind"])) {
+    for (const message of await messagesOf(kind as Message["kind"])) {
       const answer = await client.ask(message);
       const status = answer.kind !== "failed" ? "served" : answer.failure.code === "forbidden" ? "refused" : "failed";
       results.push({ request: shown(message), answer: shown(answer), status });
@@ -100,6 +104,57 @@ test.each(ofClients)(
     await judge(kind, needs, results);
   },
 );
+
+test("I1774: no response to a limited token or a grant changes when others write", { timeout: 120_000 }, async () => {
+  const { asAdmin, send, grant } = users;
+  const rights = ["read", "list", "write", "configure"];
+  const { token } = await asAdmin("POST", "/v1/tokens", { name: "limited", rights, buckets: ["own"] });
+  for (const n of [1, 2]) await asAdmin("PUT", "/v1/kv/own/ada", { n });
+  const reads = routes
+    .filter(({ method, needs }) => method === "GET" && needs !== "nothing")
+    .flatMap(requestsFor)
+    // What a node finds within a millisecond depends on the machine.
+    .filter(({ url }) => !/[?&](within|timeout)=/.test(url));
+  const asked = [
+    ...reads.map(({ url }) => [grant, url]),
+    ...reads.flatMap(({ url }) => [url, url.replaceAll("plain", "own")]).map((url) => [token, url]),
+  ];
+  const answers = async (): Promise<string[]> => {
+    const all: string[] = [];
+    for (const [credential, url] of new Map(asked.map((each) => [each.join(), each])).values()) {
+      const response = await send(credential, "GET", url);
+      const isStream = response.headers.get("content-type")?.startsWith("text/event-stream") === true;
+      const text = (await (isStream ? response.body?.cancel() : response.text())) ?? "";
+      all.push(`${credential === grant ? "grant" : "token"} ${url} ${response.status} ${text}`.replaceAll(VARYING, ""));
+    }
+    return all;
+  };
+  const earlier = await answers();
+  for (const bucket of [...Object.keys(SHARED), CLOSED, "zelda"])
+    for (const key of [OTHER, "zelda3"])
+      for (const n of [7, 8]) await asAdmin("PUT", `/v1/kv/${bucket}/${key}`, { n, text: "SECRET" });
+  await asAdmin("DELETE", "/v1/kv/plain/zelda");
+  const later = await answers();
+  before = await users.ofOthers();
+  expect(later.filter(reveals).slice(0, 3)).toEqual([]);
+  expect(later.flatMap((each, at) => (each === earlier[at] ? [] : [[earlier[at], each]])).slice(0, 3)).toEqual([]);
+});
+
+test("I1773: the purge of a prefix needs a grant for that prefix", async () => {
+  const statuses = ["ada", "ada%2F"].map(
+    async (key) => (await users.send(users.grant, "DELETE", `/v1/kv/plain/${key}?purge=prefix`)).status,
+  );
+  expect(await Promise.all(statuses)).toEqual([403, 204]);
+  const client = await greet(users.node.address as string, users.grant);
+  onTestFinished(client.close);
+  const puts = (await messagesOf("put")).filter(
+    (put) => put.kind === "put" && Buffer.from(put.id).toString() === "plain/ada",
+  );
+  const operation = asPurging({ id: new Uint8Array(16).fill(7), check: 1n, maybeRetry: false }, "prefix");
+  expect(await client.ask({ ...puts[0], value: undefined, operation })).toMatchObject({
+    failure: { code: "forbidden" },
+  });
+});
 
 test("I1022: another user's cursor or context opens nothing", async () => {
   const { asAdmin, send, grant } = users;

@@ -89,7 +89,7 @@ test("a token for one bucket opens no other one, and nothing of the cluster", as
     else if (path === "/v1/batch") {
       const answer = await ask(method, path, "mine", '{"operations":[{"op":"get","bucket":"other","key":"k"}]}');
       expect(answer.json()).toMatchObject({ results: [{ status: 403 }] });
-    } else if (needs !== "token" && !rightsIn(needs).every(isOfBuckets))
+    } else if (needs !== "token" && needs !== "credential" && !rightsIn(needs).every(isOfBuckets))
       expect([path, (await ask(method, pathOf(path), "mine")).status]).toEqual([path, 403]);
   }
   expect(asked()).toBe(0);

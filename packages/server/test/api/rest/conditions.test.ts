@@ -95,7 +95,9 @@ test.each(["if-match", "if-none-match"])(
   async (name) => {
     await ask("PUT", "guarded/k");
     const headers = { [name]: "*" };
-    expect((await api.ask("PUT", "/v1/buckets/guarded", { headers, body: '{"ttl":5}' })).status).toBe(400);
+    expect((await api.ask("PUT", "/v1/buckets/guarded", { headers, body: '{"ttl":5}' })).status).toBe(
+      name === "if-match" ? 400 : 412,
+    );
     expect((await api.ask("DELETE", "/v1/buckets/guarded", { headers })).json()["detail"]).toContain("are for keys");
     expect((await ask("GET", "guarded/k")).status).not.toBe(404);
   },
@@ -118,6 +120,37 @@ test("no change is made on the condition of a date (I382)", async () => {
   }
   expect((await api.ask("DELETE", "/v1/buckets/dated", { headers })).status).toBe(400);
   expect([(await ask("GET", "dated/k")).json(), (await ask("GET", "seats/dated")).status]).toEqual([{ a: 1 }, 404]);
+});
+
+test("I1735: a write with a Kvorum header that is unknown, or that its route would ignore, is refused", async () => {
+  const operations = [{ op: "put", bucket: "headers", key: "k", value: "2" }];
+  await api.ask("PUT", "/v1/kv/headers/k", { body: "1" });
+  const cases = [
+    ["PUT", "/v1/kv/headers/k", "Kvorum-TLL", "did you mean Kvorum-TTL?"],
+    ["PUT", "/v1/kv/headers/k", "X-Kvorum-Context", "did you mean Kvorum-Context?"],
+    ["PATCH", "/v1/kv/headers/k", "Kvorum-Expires-In", "Kvorum-Expires"],
+    ["DELETE", "/v1/kv/headers/k", "Kvorum_Contex", "did you mean Kvorum-Context?"],
+    ["POST", "/v1/batch", "Kvorum-TTL", "give each operation"],
+    ["POST", "/v1/transactions", "Kvorum-Expires", "give each operation"],
+  ] as const;
+  for (const [method, path, name, advice] of cases) {
+    const body = method === "DELETE" ? undefined : JSON.stringify({ operations });
+    const answer = await api.ask(method, path, { headers: { [name]: "60" }, body });
+    expect(answer.json()).toMatchObject({ status: 400, effect: "none", detail: expect.stringContaining(advice) });
+  }
+  expect((await ask("GET", "headers/k", { "kvorum-tll": "60" })).json()).toBe(1);
+});
+
+test("I1740: a merge patch that is no object does not replace an object", async () => {
+  const headers = { "content-type": "application/merge-patch+json" };
+  for (const path of ["patched/k", "patched/k?siblings=document", "seats/patched"]) {
+    await api.ask("PUT", `/v1/kv/${path}`, { headers: { "content-type": "application/json" }, body: '{"a":1}' });
+    for (const body of ['[{"op":"replace","path":"/a","value":2}]', "[]", '"{}"', "null"]) {
+      const answer = await api.ask("PATCH", `/v1/kv/${path}`, { headers, body });
+      expect(answer.json()).toMatchObject({ status: 400, effect: "none", detail: expect.stringContaining("fields") });
+    }
+  }
+  expect((await ask("GET", "seats/patched")).json()).toEqual({ a: 1 });
 });
 
 test("a date beside If-Match does not count, nor do the dates and ranges of a read", async () => {

@@ -6,7 +6,6 @@ import type { Clock, Node } from "@kvorum/core";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { KvorumApi } from "../../../src/cli/api.js";
-import { problemError } from "../../../src/cli/exit.js";
 import { runCli } from "../../cli/run-cli.js";
 import { serveRest, type Answer, type Harness } from "./harness.js";
 
@@ -324,13 +323,6 @@ describe("siblings are imported in one write (I605)", () => {
     expect(await load(["c", "d"], "--blind")).toEqual([true, ["a", "b", "c", "d"]]);
   });
 
-  test("or one by one, at a node without the route", async () => {
-    await put("b/k", "old");
-    const refusal = problemError({ type: "urn:kvorum:method-not-allowed", title: "", detail: "", status: 405 }, 405);
-    const route = vi.spyOn(KvorumApi.prototype, "putSiblings").mockRejectedValue(refusal);
-    expect(await load(["a", "b"]).finally(() => route.mockRestore())).toEqual([true, ["a", "b"]]);
-  });
-
   test("once for an idempotency key, and only in a bucket that keeps siblings", async () => {
     const send = async (key: string, texts: string[]) => {
       const headers = { "content-type": "application/json", "idempotency-key": "once" };
@@ -435,5 +427,72 @@ describe("the items of an ordered bucket (I406)", () => {
     expect((await post(`/v1/resolutions/${batch as string}/undo`, {})).json()).toMatchObject({ undone: 2 });
     expect(await listed()).toEqual(sorts);
     expect((await post("/v1/buckets/orders/empty", {})).json()).toEqual({ deleted: 3, failed: 0, cursor: null });
+  });
+});
+
+describe("a save that was concurrent with another write (I1756)", () => {
+  const json = { type: "application/json" };
+  const patch = (body: string): Promise<Answer> =>
+    api.ask("PATCH", "/v1/kv/b/k?siblings=document", {
+      headers: { "content-type": "application/merge-patch+json", "kvorum-writer": "sync" },
+      body,
+    });
+
+  test.each([
+    ["a patch", 1, () => patch('{"b":2}')],
+    ["a patch of a document that has a conflict", 2, () => patch('{"b":2}')],
+    ["a put", 1, () => put("b/k", '{"a":1,"b":2}', { ...json, writer: "sync" })],
+  ])("after %s, offers no undo, and a request for one learns why", async (_, versionCount, write) => {
+    for (let c = 1; c <= versionCount; c++) await put("b/k", `{"a":1,"b":1,"c":${c}}`, json);
+    const { context, state } = (await api.ask("GET", "/v1/conflicts/b/k?reading=true")).json();
+    await write();
+    const edit = { context, state, value: `{"a":2,"b":1,"c":${versionCount}}`, document: versionCount > 1 };
+    const { resolution } = (await post("/v1/conflicts/b/k/resolve", edit)).json() as { resolution: { id: string } };
+    const saved = await values("b/k");
+    const refused = await post("/v1/conflicts/b/k/undo", { resolution: resolution.id });
+    expect(await values("b/k")).toEqual(saved);
+    expect(refused.json()["detail"]).toContain("concurrent with another write");
+    expect(resolution).toMatchObject({ undoable: false });
+    expect((await show("b/k")).history).toMatchObject([{ undoable: false }]);
+    expect((await api.ask("GET", "/v1/resolutions")).json()).toMatchObject({ resolutions: [{ undoable: false }] });
+  });
+});
+
+describe("a bucket's settings", () => {
+  const create = (bucket: string): Promise<Answer> =>
+    api.ask("PUT", `/v1/buckets/${bucket}`, { headers: { "if-none-match": "*" }, body: '{"conflicts":"lww"}' });
+
+  test("I1757: with If-None-Match, are stored only for a bucket that has neither settings nor keys", async () => {
+    await post("/v1/buckets/configured", { ttl: 60 }, "PUT");
+    await put("written/k", "v");
+    for (const bucket of ["configured", "written"]) {
+      const answer = await create(bucket);
+      expect([answer.status, answer.json()["detail"]]).toEqual([
+        412,
+        expect.stringContaining(`${bucket} already exists`),
+      ]);
+      expect(node.bucketConfig(bucket).conflicts).toBe("siblings");
+      await api.ask("DELETE", `/v1/buckets/${bucket}`);
+      expect((await create(bucket)).status).toBe(200);
+    }
+    const both = await Promise.all([create("new"), create("new")]);
+    expect(both.map(({ status }) => status).sort((a, b) => a - b)).toEqual([200, 412]);
+  });
+
+  test("I1758: last write wins takes its conflicts out of the inbox, and they return with siblings", async () => {
+    const inbox = (): Promise<unknown[]> =>
+      Promise.all(
+        ["", "?bucket=b&deletes=true", "?state=open&order=newest&merges=false"].map(
+          async (query) => (await api.ask("GET", `/v1/conflicts${query}`)).json()["total"],
+        ),
+      );
+    for (const value of ["one", "two"]) await put("b/k", value);
+    const switched = await runCli(["bucket", "b", "--conflicts", "lww", "--url", `http://127.0.0.1:${api.port}`]);
+    expect(await values("b/k")).toEqual(["two"]);
+    expect(await inbox()).toEqual([0, 0, 0]);
+    expect(switched.err).toContain("1 key of b has concurrent versions");
+    await post("/v1/buckets/b", { conflicts: "siblings" }, "PUT");
+    expect(await inbox()).toEqual([1, 1, 1]);
+    expect(await values("b/k")).toEqual(["one", "two"]);
   });
 });

@@ -51,7 +51,7 @@ async function kvorum(args: string[], stdin = ""): Promise<string> {
 async function editedTwice(): Promise<void> {
   const form = await save({ title: "old", paid: 0 });
   await save({ title: "a", paid: 5 }, { ...form, "kvorum-ttl": "60" });
-  await save({ title: "b", paid: 0 }, { ...form, "kvorum-ttl": "3600" });
+  await save({ title: "b", paid: 0 }, { ...form, "kvorum-ttl": "3600", "idempotency-key": "other writer" });
 }
 
 test("edits over HTTP and on the command line keep a document permanent, and a plain put does not", async () => {

@@ -97,11 +97,6 @@ export class FakeNode implements NodeApi {
   readonly cuts: NodeApi["cuts"] = {
     take: (reply) => reply(ok({ id: 1, members: ["n1", "n2"], missing: [], consistent: true })),
   };
-  readonly backupPauses: NodeApi["backupPauses"] = {
-    begin: (_name, done) => done(),
-    end: () => true,
-    run: (step) => step(() => {}),
-  };
   /** Two members: this one, and n2, which reports the same. */
   readonly valueHistory: ValueHistory = { read: (_id, _timeoutMs, reply) => reply({ ok: true, value: [] }) };
   readonly apiReports: Reports = {
@@ -176,6 +171,10 @@ export class FakeNode implements NodeApi {
     tombstonesReaped: 11,
     oldestTombstoneMs: 12_000,
   };
+
+  hasRelease06(): boolean {
+    return false;
+  }
 
   contextOfNothing(): Uint8Array {
     return Uint8Array.of(9);

@@ -2,9 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { computedHere, decodeState, Reader, type Got, type Outcome } from "@kvorum/core";
 import { afterAll, describe, expect, test } from "vitest";
+import { withoutReadName } from "@kvorum/client/internal";
 import type { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { runCli } from "../../cli/run-cli.js";
-import { contextOf, documentApi } from "./document-api.js";
+import { contextOf, documentApi, ofOtherWriter } from "./document-api.js";
 
 let memory: Awaited<ReturnType<typeof memoryNode>>;
 const { ask, url, close } = await documentApi((made) => {
@@ -51,7 +52,8 @@ async function untilMissing(path: string): Promise<void> {
 describe.each(["", "?siblings=document"])("PUT%s", (query) => {
   const named = (name: string): string => name + query.length;
   const putAll = async (path: string, values: readonly string[], headers: object): Promise<void> => {
-    for (const value of values) expect((await ask("PUT", `kv/${path}${query}`, value, headers)).status).toBe(204);
+    for (const value of values)
+      expect((await ask("PUT", `kv/${path}${query}`, value, ofOtherWriter(headers))).status).toBe(204);
   };
   const missing = async (path: string): Promise<object> => {
     const answer = await ask("GET", `kv/${path}${query}`);
@@ -97,10 +99,11 @@ describe.each(["", "?siblings=document"])("PUT%s", (query) => {
     expect(await merged(`d/${name.key}`)).toEqual(BOTH);
   });
 
-  test("I628: the creations set a counter, and do not add up", async () => {
+  test("I628: without an initial value, the counters of creations conflict", async () => {
     const path = `sums/${named("n")}`;
     await putAll(path, ['{"n":100,"ada":1}', '{"n":100,"bob":2}'], await missing(path));
-    expect(await merged(path)).toEqual({ n: 100, ...BOTH });
+    const answer = await ask("GET", `kv/${path}?siblings=document`);
+    expect([answer.json(), answer.headers["kvorum-questions"]]).toEqual([{ n: 100, ...BOTH }, "1"]);
   });
 
   test("a creation does not take over the expiry of a value that it has not seen", async () => {
@@ -124,7 +127,7 @@ test("HEAD, the envelope and the command line tell the same context, which fits 
   const context = contextOf(await ask("HEAD", "kv/d/told"))["kvorum-context"];
   const kvorum = (...line: string[]) => runCli([...line, "--url", url]);
   expect((await ask("GET", "kv/d/told", "", ENVELOPE)).json()).toMatchObject({ context, siblings: [] });
-  expect(await kvorum("get", "d", "told", "--only-context")).toMatchObject({ exit: 0, out: `${context}\n` });
+  expect(withoutReadName((await kvorum("get", "d", "told", "--only-context")).out)).toBe(`${context}\n`);
   expect(await kvorum("get", "d", "told", "--json")).toMatchObject({ exit: 3, json: { context } });
   expect((await ask("PUT", "kv/d/other", "{}", { "kvorum-context": context })).status).toBe(400);
   for (const [at, given] of [context, ""].entries())

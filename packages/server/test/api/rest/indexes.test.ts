@@ -180,7 +180,11 @@ test("I1242: the status counts the documents that have each path, and the comman
   expect(err.match(/(?<=no document has a value at )\S+/g)).toEqual(["/address.city", "/tags[]", "/tags"]);
   expect((await kvorum("bucket people --json")).err).toContain("no document has a value at /tags[]");
   const { indexes } = documents.IndexList.parse(await get("indexes/people?progress=true"));
-  expect(indexes[1]?.sample).toEqual({ documents: 2, isWhole: true, withPath: [0, 0, 0, 2] });
+  expect(indexes.find(({ name }) => name === "bad")?.sample).toEqual({
+    documents: 2,
+    isWhole: true,
+    withPath: [0, 0, 0, 2],
+  });
   expect(await kvorum("find people bad --equal Bonn")).toMatchObject({
     exit: 0,
     err: expect.stringContaining("no document has a value at /address.city"),

@@ -1,5 +1,5 @@
 /** The merge that the inbox shows, and the rules for many keys: over HTTP, on a real node in memory. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import {
   answersOf,
@@ -192,7 +192,7 @@ describe("the view of a merge", () => {
     type Edit = readonly [name: string, from: Record<string, unknown>];
     const edits = fc.array(fc.tuple(fc.constantFrom("n", "tags", "lines", "inner"), value), { maxLength: 2 });
     let keys = 0;
-    const property = fc.asyncProperty(value, fc.array(edits, { minLength: 2, maxLength: 3 }), async (base, sides) => {
+    const property = fc.property(value, fc.array(edits, { minLength: 2, maxLength: 3 }), async (base, sides) => {
       const key = `k${keys++}`;
       const edited = (side: readonly Edit[]): object =>
         side.reduce((all, [name, from]) => ({ ...all, [name]: from[name] }), base);
@@ -269,7 +269,7 @@ describe("a rule", () => {
     for (const key of ["kept", "written"]) await fork(key, {}, { a: 1 }, { b: 1 });
     await fork("ruled", { n: 0 }, { n: 1 }, { n: 2 });
     const keys = (await apply("merge", { dryRun: true })).map(({ key, seen }) => ({ bucket, key, seen }));
-    await put("written", { a: 1 });
+    await put("written", { a: 1, b: 1 });
     await fork("new", {}, { a: 1 }, { b: 1 });
     await send("PUT", `/v1/buckets/${bucket}`, { merge: { "/n": "min" } });
     const why = "it has changed since the preview";

@@ -135,9 +135,9 @@ test("described parameters are accepted, and others are refused", async () => {
     const isBare =
       it.requestBody === undefined ||
       !(it.tags.includes("conflicts") || /\/(restore|previews|transactions|batch)$/.test(path));
-    // The fake node's buckets are not ordered, and it serves no ranges, indexes or watchers.
+    // The fake node's buckets are not ordered, and it serves no ranges, indexes, watchers or subscriptions.
     const isServed = (name: string): boolean =>
-      !/\/(ranges|indexes|watch)\//.test(path) && name !== "sort" && name !== "values";
+      !/\/(ranges|indexes|watch|subscriptions)\b/.test(path) && !["sort", "values", "sizes"].includes(name);
     for (const { name, schema } of (it.parameters ?? []).filter(
       (one) => one.in === "query" && isBare && isServed(one.name),
     )) {
@@ -147,9 +147,11 @@ test("described parameters are accepted, and others are refused", async () => {
         path
       ];
       const pair = required ?? `${name}=${value}${name === "rebase" ? "&siblings=document" : ""}`;
+      // A touch needs more than this fake has. clients/python/tests/test_backend.py uses it.
+      if (name === "touch") continue;
       const headers = method === "patch" ? { "content-type": "application/merge-patch+json" } : {};
       const { status } = await rest.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}", headers });
-      expect(status).toBeLessThan(405);
+      expect(status, `${method} ${at}?${pair}`).toBeLessThan(405);
       expect(status).not.toBe(400);
     }
     // test/network/links/transport.test.ts has the token that /v1/link needs.

@@ -1,7 +1,7 @@
 /** Saves with the value that was read, patches with an initial value, and updates that are repeated unchanged. */
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { RecentStates } from "../../../../core/src/node/replica/recent-states.js";
-import { contextOf, documentApi } from "./document-api.js";
+import { contextOf, documentApi, ofOtherWriter } from "./document-api.js";
 import type { Answer } from "./harness.js";
 
 const { ask, fork, close } = await documentApi();
@@ -33,7 +33,7 @@ async function staleForm(base: object, later: readonly object[], forgets: boolea
   const at = fresh();
   await ask("PUT", at, JSON.stringify(base));
   const seen = contextOf(await ask("GET", at));
-  let context = seen;
+  let context = contextOf(await ask("GET", at));
   if (forgets) vi.spyOn(RecentStates.prototype, "of").mockImplementation(function* () {});
   for (const value of later) context = contextOf(await ask("PUT", at, JSON.stringify(value), context));
   return [at, seen];
@@ -109,7 +109,7 @@ describe.each([
   test("does not resolve a conflict that it has not seen", async () => {
     const [at, seen] = await staleForm({ t: "a" }, [{ t: "b" }], forgets);
     await save(at, { t: "a" }, { t: "c" }, seen);
-    await save(at, { t: "a" }, { t: "d" }, seen);
+    await save(at, { t: "a" }, { t: "d" }, ofOtherWriter(seen));
     expect((await shown(at))[1]).toEqual({ "/t": ["b", "c", "d"] });
   });
 
@@ -118,7 +118,7 @@ describe.each([
     const { headers } = await ask("PATCH", at, "{}", { ...PATCH, "kvorum-ttl": "1h" });
     expect((await save(at, { a: 1 }, { a: 2 }, seen)).headers["kvorum-expires"]).toBe(headers["kvorum-expires"]);
     await ask("DELETE", at);
-    await save(at, { a: 1 }, { a: 3 }, seen);
+    await save(at, { a: 1 }, { a: 3 }, ofOtherWriter(seen));
     expect((await shown(at))[0]).toEqual({ a: 3 });
   });
 });
@@ -161,7 +161,7 @@ describe("I1591: the body of a save", () => {
     const at = "kv/o/k?sort=1&siblings=document";
     for (const _life of [1, 2]) {
       const seen = contextOf(await ask("GET", at));
-      await save(at, {}, { pen: 1 }, seen);
+      await save(at, {}, { pen: 1 }, contextOf(await ask("GET", at)));
       const value = '{"base":{},"value":{"pen":1}}';
       const put = { op: "put", bucket: "o", key: "k", sort: "1", value, contentType: SAVE["content-type"] };
       const operations = [{ ...put, context: seen["kvorum-context"] }];
@@ -252,7 +252,7 @@ describe("I1590: an update with an idempotency key", () => {
     expect([await sell("c", { "kvorum-attempt": "1" }), await sell("c", { "kvorum-attempt": "2" })]).toEqual([
       412, 412,
     ]);
-    // The caller says that an attempt which this node has not seen may have taken effect.
-    expect(await sell("d", { "kvorum-attempt": "2" })).toBe(204);
+    // An attempt that this node has not seen may have taken effect. But the write could only conflict (I1720).
+    expect(await sell("d", { "kvorum-attempt": "2" })).toBe(412);
   });
 });

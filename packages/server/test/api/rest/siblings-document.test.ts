@@ -1,6 +1,7 @@
 /** `?siblings=document` on one key, and the merges of lists, batches and watches. */
 import { computedHere, fail, NOT_COMPUTED, type Outcome } from "@kvorum/core";
 import { afterAll, describe, expect, test } from "vitest";
+import { withoutReadName } from "@kvorum/client/internal";
 import { contextOf, documentApi, SHOWN, TODO } from "./document-api.js";
 import type { Answer } from "./harness.js";
 
@@ -58,7 +59,8 @@ describe("one key", () => {
     await patch();
     await ask("PUT", at("r"), '{"n":2}');
     const again = await patch();
-    expect([again.json(), contextOf(again)]).toEqual([{ n: 2 }, contextOf(await ask("GET", at("r")))]);
+    const tokens = [again, await ask("GET", at("r"))].map(({ headers }) => withoutReadName(headers["kvorum-context"]));
+    expect([again.json(), tokens[0]]).toEqual([{ n: 2 }, tokens[1]]);
   });
 
   test.each([

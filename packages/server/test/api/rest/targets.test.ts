@@ -51,7 +51,7 @@ test.each([
 
 test("every string in UTF-8 works as a key", async () => {
   const anyKey = fc.string({ unit: "binary", minLength: 1, maxLength: 40 });
-  const property = fc.asyncProperty(anyKey, async (key) => {
+  const property = fc.property(anyKey, async (key) => {
     await api.ask("GET", `/v1/kv/b/${encodeURIComponent(key)}`);
     expect(api.node.lastId).toBe(`b/${key}`);
   });
@@ -137,7 +137,7 @@ test("a URL with scheme and host, as proxies send it, works the same", async () 
   expect(api.node.gets.at(-1)?.command.r).toBe(1);
 });
 
-test("names in paths are decoded like decodeURIComponent does", () => {
+test("names in paths are decoded like decodeURIComponent does", async () => {
   const anyText = fc.oneof(fc.string(), fc.string().map(encodeURIComponent), fc.stringMatching(/^[%0-9a-fA-F]{0,12}$/));
   const attempt = (decode: () => string): string | undefined => {
     try {
@@ -149,14 +149,14 @@ test("names in paths are decoded like decodeURIComponent does", () => {
   const property = fc.property(anyText, (text) => {
     expect(attempt(() => decodeSegment(text, "it"))).toBe(attempt(() => decodeURIComponent(text)));
   });
-  fc.assert(property, { numRuns: count(1_000, 100_000) });
+  await fc.assert(property, { numRuns: count(1_000, 100_000) });
 });
 
-test("queries are parsed like URLSearchParams does", () => {
+test("queries are parsed like URLSearchParams does", async () => {
   const pair = fc.tuple(fc.constantFrom("a", "b c", "é"), fc.string({ unit: "grapheme" }));
   const property = fc.property(fc.uniqueArray(pair, { selector: ([name]) => name }), (pairs) => {
     const query = new URLSearchParams(pairs).toString();
     expect([...parseQuery(query, ["a", "b c", "é"])]).toEqual([...new URLSearchParams(query)]);
   });
-  fc.assert(property, { numRuns: count(300, 20_000) });
+  await fc.assert(property, { numRuns: count(300, 20_000) });
 });

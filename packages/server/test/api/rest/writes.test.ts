@@ -155,7 +155,7 @@ test.each(["PUT", "DELETE"])("%s passes context, w, sloppy and timeout to the no
   expect(lastPut()).toMatchObject({ timeoutMs: 99, command: { w: 2, sloppy: false } });
 });
 
-test.each(["not base64!", "AQID=", "AR", "A", "AQ==", "a+b/", "A".repeat(8196), "AQID, AQID"])(
+test.each(["not base64!", "AQID=", "AR", "A", "AQ==", "a+b/", "A".repeat(8220), "AQID, AQID"])(
   "an invalid context is refused: %.20s",
   async (context) => {
     const answer = await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-context": context } });
@@ -239,6 +239,8 @@ const statuses: Readonly<Record<FailureCode, number>> = {
   forbidden: 403,
   siblings: 409,
   unpatchable: 422,
+  "subscription-ended": 410,
+  "bad-value": 422,
   "kind-fixed": 409,
   "bucket-linked": 409,
   "link-refused": 409,

@@ -2,9 +2,7 @@
 import { mkdtemp, readFile, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { Held } from "../../../src/api/rest/backups/snapshots.js";
 import { drawKeys } from "../../../src/backups/cluster/age/age-keys.js";
 import { listBackups, piecesOf } from "../../../src/backups/cluster/catalog.js";
 import { findBackup, type Wish } from "../../../src/backups/cluster/choose.js";
@@ -13,9 +11,9 @@ import { FolderStore } from "../../../src/backups/cluster/folder-store.js";
 import { Place } from "../../../src/backups/cluster/place.js";
 import { pruneBackups } from "../../../src/backups/cluster/prune.js";
 import type { BackupStore } from "../../../src/backups/cluster/store.js";
-import { takeBackup, type BackupOptions, type TakenBackup } from "../../../src/backups/cluster/take-backup.js";
+import type { BackupOptions, TakenBackup } from "../../../src/backups/cluster/take-backup.js";
 import { runCli } from "../../cli/run-cli.js";
-import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
+import { down, memberOf, MemoryStore, takeCutBackup, type Log } from "./memory-place.js";
 import { NAMES, RING } from "./model.js";
 
 const LOG = { "1.log": "closed segment", "2.log": "open" };
@@ -35,7 +33,14 @@ type Options = Partial<BackupOptions> & { readonly without?: readonly string[]; 
 function take({ without = [], log = LOG, ...options }: Options = {}): Promise<TakenBackup> {
   vi.setSystemTime(Date.now() + 60_000);
   const members = NAMES.map((name) => (without.includes(name) ? down(name) : memberOf(name, log)));
-  return takeBackup({ store, cluster: "c1", members, recipients: [], partitions: partitionGroups(RING), ...options });
+  return takeCutBackup({
+    store,
+    cluster: "c1",
+    members,
+    recipients: [],
+    partitions: partitionGroups(RING),
+    ...options,
+  });
 }
 
 const prune = async (keep: number, cluster = "c1"): Promise<number> =>
@@ -237,7 +242,7 @@ it("two runs of the same millisecond get different names", async () => {
   const ticking = new MemoryStore(store.files, (request) => {
     if (request === "remove") vi.setSystemTime(Date.now() + 1);
   });
-  await Promise.all([1, 2].map(() => takeBackup({ ...options, store: ticking })));
+  await Promise.all([1, 2].map(() => takeCutBackup({ ...options, store: ticking })));
   expect(await states()).toEqual(["whole", "whole"]);
 });
 
@@ -268,36 +273,6 @@ it.each([0, 1, 3])("catalogs of format 1 are judged, used and pruned, with %i re
   expect([await prune(1), await states(), await stored()]).toEqual([4, ["whole"], 8]);
 });
 
-describe("the pause (I487)", () => {
-  it("begins on all members before the first snapshot, and ends after the last", async () => {
-    const steps: string[] = [];
-    const after = async <T>(delayMs: number, step: string, result: T): Promise<T> => {
-      await sleep(delayMs);
-      steps.push(step);
-      return result;
-    };
-    const members = NAMES.map((name, at) => {
-      const member = memberOf(name, LOG);
-      return {
-        ...member,
-        pause: () => after(at, "paused", () => after(0, "resumed", true)),
-        snapshot: (held: Held) => after(at, "snapshot", member.snapshot(held)),
-      };
-    });
-    await take({ members });
-    expect(steps).toEqual(["paused", "snapshot", "resumed"].flatMap((step) => NAMES.map(() => step)));
-  });
-
-  it.each([
-    ["lasts", async () => async () => true, true],
-    ["has ended early", async () => async () => false, false],
-    ["is refused", () => Promise.reject(new Error("refused")), false],
-  ])("that %s on one member decides whether the backup is torn", async (_, pause, paused) => {
-    const members = NAMES.map((name, at) => ({ ...memberOf(name, LOG), ...(at === 1 && { pause }) }));
-    expect(await take({ members })).toMatchObject({ taken: { state: paused ? "whole" : "torn", backup: { paused } } });
-  });
-});
-
 it.each([
   ["has left out a member", { members: NAMES.slice(1), missing: ["n1"] }, "partial"],
   ["has a member that has just joined", { members: [...NAMES, "n5"] }, "partial"],
@@ -311,17 +286,17 @@ it.each([
 });
 
 describe("a torn backup (I500)", () => {
-  const members = NAMES.map((name) => ({ ...memberOf(name, LOG), pause: () => Promise.reject(new Error("no")) }));
+  const cut = () => Promise.reject(new Error("no cut"));
 
   it("leaves nothing if it can be repeated", async () => {
-    await expect(take({ members, canRepeat: true })).rejects.toThrow("not all running members were paused");
+    await expect(take({ cut, canRepeat: true })).rejects.toThrow("took no snapshots together: no cut");
     expect(store.files.size).toBe(0);
   });
 
   it("displaces no good backup, and gives way to one", async () => {
     await take();
     const partial = await take({ without: ["n1"] });
-    for (let i = 0; i < 2; i++) await take({ members });
+    for (let i = 0; i < 2; i++) await take({ cut });
     await prune(1);
     expect(await states()).toEqual(["whole", "partial", "torn"]);
     expect((await find()).found.name).toBe(partial.taken.name);
@@ -331,7 +306,7 @@ describe("a torn backup (I500)", () => {
   });
 
   it("is restored only by its name, and is advised before a newer fragment", async () => {
-    const { name, backup } = (await take({ members })).taken;
+    const { name, backup } = (await take({ cut })).taken;
     await take({ without: ["n1", "n2"] });
     await expect(find()).rejects.toThrow(`give --at ${name}`);
     expect((await find({ at: backup.at })).found.state).toBe("torn");
@@ -341,7 +316,7 @@ describe("a torn backup (I500)", () => {
     const folder = await mkdtemp(join(tmpdir(), "kvorum-torn-"));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const place = join(folder, "place");
-    const { name } = (await take({ store: new FolderStore(place), members })).taken;
+    const { name } = (await take({ store: new FolderStore(place), cut })).taken;
     await take({ store: new FolderStore(place) });
     const warning = "its members' snapshots are not of one moment";
     expect((await runCli(["backups", place])).err).toContain(`${name}: ${warning}`);

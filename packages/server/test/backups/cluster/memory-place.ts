@@ -4,7 +4,7 @@ import type { Held } from "../../../src/api/rest/backups/snapshots.js";
 import { fileHead, MAGIC, marks, STREAM_VERSION } from "../../../src/backups/node/backup-stream.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
 import type { BackupStore, ListedFile } from "../../../src/backups/cluster/store.js";
-import type { BackupSource } from "../../../src/backups/cluster/take-backup.js";
+import { takeBackup, type BackupSource, type TakenBackup } from "../../../src/backups/cluster/take-backup.js";
 
 export type Files = Map<string, { contents: Buffer; stamp: string; isArchived: boolean }>;
 
@@ -57,7 +57,14 @@ export function memberOf(name: string, log: Log, { isCut = false } = {}): Backup
     const stream = streamOf(log, held);
     return Promise.resolve(only(isCut ? stream.subarray(0, -40) : stream));
   };
-  return { name, away: undefined, pause: async () => async () => true, snapshot };
+  return { name, away: undefined, snapshot };
+}
+
+/** Takes a backup in which all members that are up take part in the cut, unless `options` has another. */
+export function takeCutBackup(options): Promise<TakenBackup> {
+  const namesOf = (isUp: boolean) => options.members.filter(({ away }) => !away === isUp).map(({ name }) => name);
+  const cut = async () => ({ id: 1, members: namesOf(true), missing: namesOf(false), consistent: true });
+  return takeBackup({ cut, ...options });
 }
 
 export function down(name: string): BackupSource {

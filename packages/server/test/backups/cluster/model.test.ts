@@ -8,9 +8,8 @@ import { partitionGroups } from "../../../src/backups/cluster/coverage.js";
 import { Place } from "../../../src/backups/cluster/place.js";
 import { pruneBackups } from "../../../src/backups/cluster/prune.js";
 import { contentsOf } from "../../../src/backups/cluster/restore-backup.js";
-import { takeBackup } from "../../../src/backups/cluster/take-backup.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
-import type { Log } from "./memory-place.js";
+import { takeCutBackup, type Log } from "./memory-place.js";
 import { History, RING, type Commands } from "./model.js";
 
 const ONE = process.env["KVORUM_BACKUP_SEED"];
@@ -22,7 +21,7 @@ const identities = parseIdentities(identity);
 const commands: Commands = {
   async backUp(store, { cluster, members, isEncrypted, ...retention }) {
     const recipients = isEncrypted ? [recipient] : [];
-    const { place, taken } = await takeBackup({
+    const { place, taken } = await takeCutBackup({
       store,
       cluster,
       members,

@@ -9,9 +9,9 @@ import { PIECES_MAX, piecesToKeep, SPARE_BYTES, SPARE_PIECES } from "../../../sr
 import { Place, type Judged } from "../../../src/backups/cluster/place.js";
 import { pruneBackups, type Retention } from "../../../src/backups/cluster/prune.js";
 import { contentsOf } from "../../../src/backups/cluster/restore-backup.js";
-import { takeBackup, type BackupOptions, type TakenBackup } from "../../../src/backups/cluster/take-backup.js";
+import type { BackupOptions, TakenBackup } from "../../../src/backups/cluster/take-backup.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
-import { down, memberOf, MemoryStore, type Log } from "./memory-place.js";
+import { down, memberOf, MemoryStore, takeCutBackup, type Log } from "./memory-place.js";
 
 const MINUTE_MS = 60_000;
 const MIB = 1024 * 1024;
@@ -28,7 +28,7 @@ afterEach(() => void vi.useRealTimers());
 
 function take(log: Log, options: Partial<BackupOptions> = {}, afterMs = MINUTE_MS): Promise<TakenBackup> {
   vi.setSystemTime(Date.now() + afterMs);
-  return takeBackup({ store, cluster: "c", members: [memberOf("n1", log)], recipients: [], partitions, ...options });
+  return takeCutBackup({ store, cluster: "c", members: [memberOf("n1", log)], recipients: [], partitions, ...options });
 }
 
 async function restored(found: Judged): Promise<Log> {

@@ -15,9 +15,8 @@ import { S3Store } from "../../../src/backups/cluster/s3-store.js";
 import { openStore } from "../../../src/backups/cluster/open-store.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
 import { Place } from "../../../src/backups/cluster/place.js";
-import { takeBackup } from "../../../src/backups/cluster/take-backup.js";
 import { findBackup } from "../../../src/backups/cluster/choose.js";
-import { memberOf } from "./memory-place.js";
+import { memberOf, takeCutBackup } from "./memory-place.js";
 
 type Handler = (response: ServerResponse, request: IncomingMessage) => unknown;
 
@@ -242,7 +241,7 @@ async function serveTiered(ageDays: number) {
 
 const backUp = (store: S3Store, earlier?: Place) => {
   const members = [memberOf("n1", { "1.log": "closed segment", "2.log": "open" })];
-  return takeBackup({ store, cluster: "c1", members, recipients: [], partitions: [], earlier });
+  return takeCutBackup({ store, cluster: "c1", members, recipients: [], partitions: [], earlier });
 };
 
 it("I1176: stores a piece again that Intelligent-Tiering has archived, and says how to restore an older backup", async () => {

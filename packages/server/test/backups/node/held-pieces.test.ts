@@ -12,11 +12,11 @@ import { pruneBackups } from "../../../src/backups/cluster/prune.js";
 import { contentsOf, restoreBackup } from "../../../src/backups/cluster/restore-backup.js";
 import { writeNote } from "../../../src/backups/cluster/running.js";
 import type { BackupStore } from "../../../src/backups/cluster/store.js";
-import { takeBackup, type BackupSource, type TakenBackup } from "../../../src/backups/cluster/take-backup.js";
+import type { BackupSource, TakenBackup } from "../../../src/backups/cluster/take-backup.js";
 import { createPrimitives, ownerOf } from "../../../src/storage/offline/log-folder.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
 import { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
-import { memberOf, MemoryStore } from "../cluster/memory-place.js";
+import { memberOf, MemoryStore, takeCutBackup } from "../cluster/memory-place.js";
 
 /** The manifest does not name it, so its bytes may be anything. */
 const SEGMENT = "log/00000099.log";
@@ -52,7 +52,7 @@ const member: BackupSource = {
 };
 
 const take = (source = member, to: BackupStore = store): Promise<TakenBackup> =>
-  takeBackup({ store: to, cluster, members: [source], recipients: [], partitions: [] });
+  takeCutBackup({ store: to, cluster, members: [source], recipients: [], partitions: [] });
 
 /** How many bytes a backup stores, and what it has of the segment. */
 async function backUp(): Promise<[number, string]> {

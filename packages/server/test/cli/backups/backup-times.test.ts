@@ -5,8 +5,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { formatTime } from "../../../src/cli/output.js";
 import { FolderStore } from "../../../src/backups/cluster/folder-store.js";
-import { takeBackup } from "../../../src/backups/cluster/take-backup.js";
-import { memberOf } from "../../backups/cluster/memory-place.js";
+import { memberOf, takeCutBackup } from "../../backups/cluster/memory-place.js";
 import { runCli } from "../run-cli.js";
 
 const HOURS = [0, 14, 15, 19];
@@ -20,7 +19,7 @@ beforeAll(async () => {
   const members = [memberOf("n1", {})];
   for (const hour of HOURS) {
     vi.useFakeTimers({ toFake: ["Date"], now: timeOf(hour) });
-    await takeBackup({ store, cluster: "c", members, recipients: [], partitions: [] });
+    await takeCutBackup({ store, cluster: "c", members, recipients: [], partitions: [] });
   }
   vi.useRealTimers();
 });

@@ -58,12 +58,14 @@ test("a copy, and what an undo restores, read as the original", async () => {
   expect(await both("copy")).toEqual(original);
 });
 
-test("a plain export has the key that merges, and names the one with a question", async () => {
-  expect(await kvorum("export shop")).toMatchObject({
-    exit: 4,
-    out: '{"key":"a/b","sort":"sum","value":{"n":1003}}\n',
-    err: expect.stringContaining('a/b at "open": not written, because it has unresolved conflicts'),
-  });
+test("a plain export has the merge of one key, and all siblings of the one with a question", async () => {
+  const { exit, out, err } = await kvorum("export shop");
+  expect([exit, err]).toEqual([0, expect.stringContaining('a/b at "open": all written, because they conflict')]);
+  expect(out.split("\n").sort()).toEqual([
+    "",
+    dump.split("\n").find((line) => line.includes('"sort":"open"')),
+    '{"key":"a/b","sort":"sum","value":{"n":1003}}',
+  ]);
 });
 
 test("a line of release 0.2 and an edited line give questions", async () => {

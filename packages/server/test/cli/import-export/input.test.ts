@@ -65,11 +65,9 @@ describe("the same records", () => {
     }
   });
 
-  test("in Windows-1252, with a note; in another code page only if it is named", async () => {
-    expect(await read(windows(table(";")), { key: ["id"] })).toEqual([
-      expect.stringContaining('Windows-1252, as in "Zoë"'),
-      ...wanted,
-    ]);
+  test("in another encoding only if it is named", async () => {
+    await expect(read(windows(table(";")), { key: ["id"] })).rejects.toThrow(/not encoded in UTF-8.*--encoding/);
+    expect(await read(windows(table(";")), { key: ["id"], encoding: "windows-1252" })).toEqual(wanted);
     const cyrillic = windows("key,value\na,\xcc\xee\xf1\xea\xe2\xe0\n");
     await expect(read(cyrillic)).rejects.toThrow("--encoding");
     expect(await read(cyrillic, { encoding: "windows-1251" })).toEqual(["a=Москва"]);
@@ -195,10 +193,6 @@ test("bad records are named by their line, and the others go on", async () => {
     "line 4: has 3 cells, and the header has 2",
     "line 5: has 1 cell, and the header has 2",
     "d=4",
-  ]);
-  expect(await read(Buffer.concat([Buffer.from("key,value\na,é\ufffd\n"), windows("b,é\n")]))).toEqual([
-    "a=é\ufffd",
-    "line 3: is not UTF-8",
   ]);
 });
 

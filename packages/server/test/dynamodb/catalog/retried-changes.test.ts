@@ -4,7 +4,6 @@ import { expect, test, vi } from "vitest";
 import { testPrimitives as primitives } from "../../../../core/test/primitives.js";
 import type { TableChange } from "../../../src/dynamodb/catalog/entry.js";
 import { Registry } from "../../../src/dynamodb/catalog/registry.js";
-import { listedIdOf } from "../../../src/dynamodb/catalog/release-0.2/listed-changes.js";
 import { tableInput } from "../served.js";
 import { ask, type VirtualApi } from "../../../src/testing/virtual-api.js";
 import { VirtualTables } from "../virtual-tables.js";
@@ -45,18 +44,10 @@ test("a retry gets its first answer after 70 further changes", async () => {
   expect((await other.entry()).tags).toEqual([["team", "69"]]);
 });
 
-test("the lists that release 0.2 has stored answer retries, and go when no retry needs them", async () => {
+test("a table whose entry has the lists of changes that release 0.2 has stored can be read and changed", async () => {
   const world = new VirtualTables();
   const ahead = apiOf(world, "n1");
-  const listed = (operation: string, request: object, invocationId: string) =>
-    listedIdOf({ accessKeyId: "key", invocationId, operation, body: Buffer.from(JSON.stringify(request)) });
-  const lists = {
-    receipts: [listed("CreateTable", tableInput(TableName), "create")],
-    refusals: [
-      { id: listed("DeleteTable", { TableName }, "delete"), type: "ResourceNotFoundException", message: "none" },
-    ],
-  };
-  // As that release decides: the answers stand in the entry, and the register has no receipts under these calls' names.
+  const lists = { receipts: ["a"], refusals: [{ id: "b", type: "ResourceNotFoundException", message: "none" }] };
   const { functions } = world.cluster.node("n1");
   const run = functions.run.bind(functions);
   const spy = vi.spyOn(functions, "run").mockImplementation((request, operation, ...rest) => {
@@ -70,13 +61,6 @@ test("the lists that release 0.2 has stored answer retries, and go when no retry
 
   for (const team of ["a", "b"]) await ahead.send("TagResource", tagging(team), team);
   const { send, entry } = apiOf(world, "n2");
-  expect(await send("CreateTable", tableInput(TableName), "create", 2)).toMatchObject({
-    TableDescription: { TableName },
-  });
-  expect(await send("DeleteTable", { TableName }, "delete")).toMatchObject({ error: "ResourceNotFoundException" });
+  expect(await send("DescribeTable", { TableName }, "describe")).toMatchObject({ Table: { TableName } });
   expect((await entry()).tags).toEqual([["team", "b"]]);
-  const laterMs = world.clock.wallMs() + limits.receiptLifeMs;
-  vi.spyOn(world.clock, "wallMs").mockReturnValue(laterMs);
-  await ahead.send("TagResource", tagging("c"), "c");
-  expect(Object.keys(await ahead.entry()).sort()).toEqual(["cluster", "dropped", "table", "tags"]);
 });

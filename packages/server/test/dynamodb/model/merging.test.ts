@@ -1,5 +1,5 @@
 /** What SDKs see of concurrent writes in an available table. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { count } from "../../../../core/test/counts.js";
 import { testPrimitives as hashing } from "../../../../core/test/primitives.js";
@@ -209,7 +209,7 @@ describe("I471: concurrent updates", () => {
     expect(record.update("SET b = :9").state.siblings).toHaveLength(1);
   });
 
-  it("keeps a conflict until its own attribute is set, whatever else is", () => {
+  it("keeps a conflict until its own attribute is set, whatever else is", async () => {
     const names = fc.subarray(["a", "b", "c"], { minLength: 1 });
     const values = [":x", ":y", ":0", ":1", ":9"];
     const later = fc.array(fc.tuple(fc.subarray(["a", "b"], { minLength: 1 }), fc.constantFrom(...values)), {
@@ -230,7 +230,7 @@ describe("I471: concurrent updates", () => {
         expect([record.shown, record.open.toSorted()]).toEqual([shown, open.toSorted()]);
       }
     });
-    fc.assert(property, { numRuns: count(100, 5_000), seed: 1 });
+    await fc.assert(property, { numRuns: count(100, 5_000), seed: 1 });
   });
 
   it("changes only what an update names, also beside a conflict", () => {
@@ -274,7 +274,7 @@ describe("I471: concurrent updates", () => {
     expect(record.update("ADD n :1", read, 2, 7).shown?.["n"]).toEqual({ N: "6" });
   });
 
-  it("loses no increment, however old the reads are", () => {
+  it("loses no increment, however old the reads are", async () => {
     const step = fc.record({ age: fc.nat(4), node: fc.integer({ min: 1, max: 3 }), other: fc.nat(5) });
     const others = ["", "", "", "SET c = :x", "SET c = :y", "SET d = :1"];
     const property = fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), (steps) => {
@@ -286,7 +286,7 @@ describe("I471: concurrent updates", () => {
       }
       expect(record.shown?.["n"]).toEqual({ N: String(steps.length) });
     });
-    fc.assert(property, { numRuns: count(60, 5_000) });
+    await fc.assert(property, { numRuns: count(60, 5_000) });
   });
 });
 
@@ -347,7 +347,7 @@ describe("I928: what closes a conflict", () => {
     expect([record.shown?.["l"], record.open]).toEqual([{ L: list("ink", "lamp") }, []]);
   });
 
-  it("loses no append, however old the reads are", () => {
+  it("loses no append, however old the reads are", async () => {
     const step = fc.record({ age: fc.nat(4), node: fc.integer({ min: 1, max: 3 }), other: fc.nat(5) });
     const others = ["", "", " ADD n :1", ", c = :x", ", c = :y", ", d = :1"];
     const property = fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
@@ -359,7 +359,7 @@ describe("I928: what closes a conflict", () => {
       }
       expect(record.shown?.["l"]?.L?.map(({ N }) => Number(N)).sort((a, b) => a - b)).toEqual([...steps.keys()]);
     });
-    fc.assert(property, { numRuns: count(40, 5_000) });
+    await fc.assert(property, { numRuns: count(40, 5_000) });
   });
 
   it.each([

@@ -286,8 +286,8 @@ test("an exception of the listener is a fault, and ends only its connection", as
 const OLD = JSON.stringify({ type: "urn:kvorum:any", detail: "its\u001b words" });
 
 test.each([
-  [404, OLD, /^blocked.*release before 0\.3/],
-  [401, OLD, /^blocked.*release before 0\.3/],
+  [404, OLD, /^blocked.*a wrong path/],
+  [401, OLD, /^blocked.*a wrong path/],
   [403, OLD, /^blocked.*403: its {2}words$/],
   [200, "null", /^blocked.*not as Kvorum does/],
   [307, "", /^blocked.*follows no redirect.*\/elsewhere/],

@@ -10,6 +10,7 @@ import {
 } from "@kvorum/core";
 import { isDeepStrictEqual } from "node:util";
 import { afterEach, describe, expect, test } from "vitest";
+import { PROTOCOL_VERSION } from "@kvorum/core";
 
 export const CLUSTER = 0x1122_3344_5566_7788n;
 
@@ -87,7 +88,7 @@ export function networkContract(
       expect(a.network.send(b.address, ask(7))).toBe("taken");
       await world.until(() => b.received.length === 1);
       expect(b.received[0]?.envelope).toEqual(ask(7));
-      expect(b.received[0]?.link.hello).toEqual(a.hello);
+      expect(b.received[0]?.link.hello).toEqual({ ...a.hello, protocol: PROTOCOL_VERSION });
     });
 
     test("a reply returns to the sender with the request's id", async () => {
@@ -100,7 +101,7 @@ export function networkContract(
         deadlineMs: 0,
         message: { kind: "stored", status: "durable" },
       });
-      expect(a.received[0]?.link.hello).toEqual(b.hello);
+      expect(a.received[0]?.link.hello).toEqual({ ...b.hello, protocol: PROTOCOL_VERSION });
     });
 
     test("frames to one address arrive once and in order, also large ones", async () => {

@@ -17,7 +17,7 @@ export function optionsFor(root: string, changes: () => readonly Change[]): Buil
   return {
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     packages: "external",
     // Its paths lead to the sources of the workspaces.
     tsconfig: join(root, "tsconfig.test.json"),

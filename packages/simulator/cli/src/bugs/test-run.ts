@@ -24,7 +24,7 @@ const BUNDLE = "packages/server/dist/bundle";
 /** Most tests end before optimized code has paid for its compilation, and no core is left for V8's other threads. */
 const V8_FLAGS = [
   "--always-sparkplug",
-  process.version.startsWith("v20.") ? "--interrupt-budget=1000000" : "--invocation-count-for-turbofan=30000",
+  "--invocation-count-for-turbofan=30000",
   "--max-inlined-bytecode-size-cumulative=300",
   "--single-threaded-gc",
   "--max-semi-space-size=32",
@@ -54,8 +54,9 @@ async function runProject(root: string, { file, cases }: TestFinder, project: st
   return report;
 }
 
+/** A case joins the names of suites and test with a space, where the name that Vitest matches has " > ". */
 export function patternOf(cases: readonly string[]): string {
-  return cases.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("|");
+  return cases.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&").replaceAll(" ", " (?:> )?")).join("|");
 }
 
 /** Runs Vitest in `root`. It leaves its report in `folder`. */

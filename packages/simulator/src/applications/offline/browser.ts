@@ -1,6 +1,6 @@
 /** What the tabs of one user share: a store that is slow and sometimes fails, and Web Locks. A tab may crash before or after any call. */
 import type { OfflineStore } from "@kvorum/client";
-import { LocalData } from "@kvorum/client/internal";
+import { LocalData, ON_CLEARED } from "@kvorum/client/internal";
 import type { Rng } from "@kvorum/core";
 import type { Timeline } from "../../world/timeline.js";
 import { replace, sleep } from "../virtual-time.js";
@@ -27,6 +27,7 @@ export class Browser {
   /** For each lock that is held, the promise of its release. */
   readonly #locks = new Map<string, Promise<unknown>>();
   readonly #callMs: number;
+  readonly #onCleared = new Map<Process, () => void>();
 
   constructor(
     private readonly timeline: Timeline,
@@ -40,6 +41,12 @@ export class Browser {
     return [...this.#data.keys()].some((key) => key.includes("/unsent/"));
   }
 
+  /** Evicts the store, and tells the open tabs, as a browser does. */
+  clear(): void {
+    this.#data.clear();
+    for (const [tab, tell] of this.#onCleared) if (!tab.hasEnded) tell();
+  }
+
   /** Gives a tab's client the store. The client looks for Web Locks once, before this call returns. */
   attach(tab: Process, transport: Parameters<typeof LocalData.open>[1]): Promise<unknown> {
     const locks = { request: this.#request.bind(this, tab) };
@@ -49,9 +56,10 @@ export class Browser {
     return opening;
   }
 
-  #storeOf(tab: Process): OfflineStore {
+  #storeOf(tab: Process): OfflineStore & { [ON_CLEARED](listener: () => void): void } {
     const data = this.#data;
     return {
+      [ON_CLEARED]: (listener) => void this.#onCleared.set(tab, listener),
       get: (key) => this.#call(tab, false, () => data.get(key)),
       put: (key, bytes) => this.#call(tab, true, () => data.set(key, bytes.slice())),
       delete: (key) => this.#call(tab, false, () => data.delete(key)),

@@ -66,7 +66,9 @@ export class Changes {
   #judgeMarks(sort: string, changes: readonly Change[], document: Document<Dish> | undefined): void {
     const sides = document?.questions.flatMap(({ path, candidates }) => (path === "" ? candidates : [])) ?? [];
     const values = [document?.value, ...sides.map(({ value }) => value as Dish | undefined)];
-    const marks = values.flatMap((value) => Object.keys(value?.marks ?? {}));
+    // A save that was stored twice can conflict at its mark with a new creation of the item. The conflict then shows it.
+    const disputed = document?.questions.flatMap(({ path }) => /^\/marks\/(.*)/.exec(path)?.[1] ?? []) ?? [];
+    const marks = [...disputed, ...values.flatMap((value) => Object.keys(value?.marks ?? {}))];
     const deleted = new Set(changes.flatMap(({ deletes }) => deletes ?? []));
     for (const { name, user, deletes, isKept, isDiscarded } of changes) {
       if (!isKept || isDiscarded) continue;

@@ -22,6 +22,8 @@ import { BUCKET, CRASHES, KEY, MODEL, QUESTIONS, REOPENED, SETTINGS, Tab, type O
 export const TUNNELS = "tunnels of a week that began during a save";
 export const TUNNELS_ASKED = "tunnels of a week that ended in a question";
 const STORE_FAULTS = "stores that were full or broken";
+const STORES_CLEARED = "stores that were cleared under an open page";
+const FILLED_IN_FLIGHT = "stores that filled up while a save was in flight";
 
 /** What a batch of runs must have met. */
 export const offlineEvents: readonly string[] = [
@@ -30,6 +32,8 @@ export const offlineEvents: readonly string[] = [
   CRASHES,
   REOPENED,
   STORE_FAULTS,
+  STORES_CLEARED,
+  FILLED_IN_FLIGHT,
   QUESTIONS,
   TUNNELS,
   TUNNELS_ASKED,
@@ -75,6 +79,8 @@ class User implements Owner {
   readonly tabs: Tab[];
   questions = 0;
   #starts = 0;
+  /** Whether the store fills up when the next save leaves. */
+  isAboutToFill = false;
 
   constructor(
     private readonly party: Party,
@@ -101,6 +107,8 @@ class User implements Owner {
       if (browser.store !== "good") world.ledger.mark(STORE_FAULTS);
       world.tell(`the store of user-${this.at} is ${browser.store}`);
     }
+    if (mayFail && rng.chance(0.03)) this.isAboutToFill = true;
+    if (mayFail && rng.chance(0.02)) this.#clear();
     if (rng.chance(0.5)) this.reload();
     const tab = rng.pick(this.tabs);
     tab.answer();
@@ -108,9 +116,30 @@ class User implements Owner {
     if (rng.chance(0.12)) tab[rng.pick(["reopen", "reopen", "close", "crash"] as const)]();
   }
 
+  /** Changes count as kept again only when a list reports that anew. Those of closed tabs are lost. */
+  #clear(): void {
+    if (this.tabs.some(({ list }) => list !== undefined)) this.world.ledger.mark(STORES_CLEARED);
+    this.world.tell(`the store of user-${this.at} is cleared`);
+    for (const change of this.changes.all) if (change.user === this.at && !change.isSaved) change.isKept = false;
+    this.browser.clear();
+    for (const tab of this.tabs) tab.noteReports();
+  }
+
+  #fillIfDue(): void {
+    if (!this.isAboutToFill) return;
+    this.isAboutToFill = false;
+    this.browser.store = "full";
+    this.world.ledger.mark(FILLED_IN_FLIGHT);
+    this.world.tell(`the store of user-${this.at} fills up during a save`);
+  }
+
   #start(): Tab {
     const seat = this.party.seat(`user-${this.at}.${this.#starts++}`, this.at % 2);
-    return new Tab(this, { ...seat, mishap: (write) => this.line.mishapOf(write) });
+    const mishap: Seat["mishap"] = (write) => {
+      if (write !== undefined) this.#fillIfDue();
+      return this.line.mishapOf(write);
+    };
+    return new Tab(this, { ...seat, mishap });
   }
 }
 
@@ -208,7 +237,9 @@ class Party {
   async #judge(): Promise<void> {
     const { timeline, ledger } = this.world;
     this.world.tell("the faults end");
-    for (const { line, browser } of this.#users) {
+    for (const user of this.#users) {
+      const { line, browser } = user;
+      user.isAboutToFill = false;
       line.state = "good";
       browser.store = "good";
       browser.crashChance = 0;

@@ -60,7 +60,7 @@ export class Tab implements Process {
     if (this.hasEnded) return;
     this.user.world.ledger.mark(CRASHES);
     this.#tell("crashes");
-    this.#noteReports();
+    this.noteReports();
     this.#stop();
   }
 
@@ -100,7 +100,7 @@ export class Tab implements Process {
         marks: { ...shown?.marks, [change.name]: votes },
       });
     this.#made.push(change);
-    this.#noteReports();
+    this.noteReports();
   }
 
   answer(): void {
@@ -122,7 +122,7 @@ export class Tab implements Process {
   #open(): void {
     const collection = (this.#kv as Kvorum).documents<Dish>(BUCKET, MODEL).collection(KEY);
     this.#made = [];
-    this.list = collection.editAll({ onChange: () => this.#noteReports() });
+    this.list = collection.editAll({ onChange: () => this.noteReports() });
   }
 
   /** A `close` that resolves reports all changes as kept. */
@@ -136,7 +136,7 @@ export class Tab implements Process {
     if (isKept && !this.hasEnded) for (const change of made) change.isKept = true;
   }
 
-  #noteReports(): void {
+  noteReports(): void {
     if (this.list?.isKept !== true) return;
     const fresh = this.#made.filter(({ isKept }) => !isKept);
     if (fresh.length > 0) this.#tell(`has kept ${fresh.map(({ name }) => name).join(", ")}`);

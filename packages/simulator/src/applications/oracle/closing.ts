@@ -9,7 +9,14 @@ import { elementOf, scalarOf, type Trace } from "./traces.js";
 
 /** Whether a write is of one of these kinds, as far as it tells by itself. */
 export function mayClose(write: Write): boolean {
-  return write.kind === "delete" || write.removes.some(scalarOf) || isMove(write) || takenFrom(write).length > 0;
+  const mayAssignCount = write.addsAlike.length > 0 && write.adds.length === 0;
+  return (
+    write.kind === "delete" ||
+    write.removes.some(scalarOf) ||
+    mayAssignCount ||
+    isMove(write) ||
+    takenFrom(write).length > 0
+  );
 }
 
 /** Whether one of `writes` may have sent a trace of `author` into the history, with the conflicting value that held it. */

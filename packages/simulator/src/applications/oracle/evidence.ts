@@ -21,15 +21,18 @@ export interface Sight {
   readonly expiresMs: number;
 }
 
+/** What a user meant to do once, however often it was sent. */
 export interface Write {
   readonly user: string;
-  /** Its user's site, or the side of every split of a single cluster on which its user is. */
-  readonly side: number;
+  /** Where it was sent: to a site, or to a side of every split of a single cluster. A save that was sent twice may have two. */
+  readonly sides: readonly number[];
   /** `replace`: a put without a context. */
   readonly kind: "edit" | "replace" | "delete";
   readonly call: string;
   readonly startMs: number;
   readonly endMs: number;
+  /** When the last repeat of an acknowledged save has ended. A member that lacks the first request carries it out again. */
+  repeatedMs?: number;
   readonly outcome: "acknowledged" | "unknown" | "refused";
   /** The read at which its user has opened the document. An update has none. */
   readonly opened?: Sight | undefined;
@@ -59,11 +62,16 @@ export interface Evidence {
   readonly bucketTtlMs: number;
   /** Whether a trace must be in the value itself, unless it lies in an element that may be in conflict. So it is in lists. */
   readonly showsInsertions: boolean;
+  /**
+   * Whether users also save through shared servers. Neither such a process nor the node may know what the user has read.
+   * The save can then conflict with any concurrent change.
+   */
+  readonly forgetsReads?: boolean;
   readonly cuts: readonly Cut[];
   /** In the order of their ends. */
   readonly writes: Write[];
   readonly sights: Sight[];
-  /** What the key's history has held at some time. */
+  /** The traces that the key's history has held at some time, and {@link DISCARDED} if it has held anything. */
   readonly history: Set<Trace>;
   /** For each site, the reads after the last write and the healing. */
   readonly ends: Sight[][];
@@ -74,20 +82,31 @@ export function heldIn({ shown, questions }: Sight): Trace[] {
   return [...new Set([...shown, ...questions.flat(2)])];
 }
 
-export function latestMs({ outcome, endMs }: Write): number {
-  return outcome === "unknown" ? endMs + LATE_MS : endMs;
+export function latestMs({ outcome, endMs, repeatedMs = endMs }: Write): number {
+  return outcome === "unknown" ? endMs + LATE_MS : repeatedMs;
 }
 
 export function without(traces: readonly Trace[], others: readonly Trace[]): Trace[] {
   return traces.filter((trace) => !others.includes(trace));
 }
 
+/** Like `without`, for entries that repeat: each of `others` takes away only one. */
+export function beyond(entries: readonly string[], others: readonly string[]): string[] {
+  const rest = [...entries];
+  for (const other of others) if (rest.includes(other)) rest.splice(rest.indexOf(other), 1);
+  return rest;
+}
+
 export function seconds(ms: number): string {
   return ms === Infinity ? "never" : `${(ms / 1_000).toFixed(3)} s`;
 }
 
-export function writeText({ user, call, adds, removes, outcome, endMs }: Write): string {
-  const changes = [adds.length > 0 && `adds ${adds.join(", ")}`, removes.length > 0 && `removes ${removes.join(", ")}`];
+export function writeText({ user, call, adds, addsAlike, removes, outcome, endMs }: Write): string {
+  const added = [...adds, ...addsAlike];
+  const changes = [
+    added.length > 0 && `adds ${added.join(", ")}`,
+    removes.length > 0 && `removes ${removes.join(", ")}`,
+  ];
   return `${user}'s ${call} (${[...changes.filter(Boolean), `${outcome} at ${seconds(endMs)}`].join("; ")})`;
 }
 
@@ -100,3 +119,5 @@ export function sightText({ user, endMs, value, shown, questions, expiresMs }: S
   const meaning = shown.every((trace) => value?.includes(trace)) ? "" : ` (${shown.join(", ")})`;
   return `${user} is shown ${value ?? "no document"}${meaning} at ${seconds(endMs)}${expiry}${asked.join("")}`;
 }
+
+export const DISCARDED = "a discarded value";

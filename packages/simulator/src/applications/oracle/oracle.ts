@@ -1,6 +1,5 @@
 /**
- * Judges a document by what its users did and were shown (I910, I911). It knows nothing of versions, change records or the merge,
- * and it has no excuse.
+ * Judges a document by what its users did and were shown (I910, I911). It knows nothing of versions, change records or the merge.
  */
 import type { Violation } from "../../run/result.js";
 import { mayBeDiscarded, mayBeKept } from "./closing.js";
@@ -9,7 +8,7 @@ import { heldIn, latestMs, seconds, sightText, without, writeText } from "./evid
 import type { Cut, Evidence, Sight, Write } from "./evidence.js";
 import { miscountIn } from "./look-alikes.js";
 import { storyOfLoss } from "./loss-story.js";
-import { judgeLastMove, judgeMergedMoves } from "./moves.js";
+import { hasOrderConflict, haveMet, isMove, judgeLastMove, judgeMergedMoves } from "./moves.js";
 import { elementOf, type Trace } from "./traces.js";
 
 /** Members agree on the time within this (SPEC, Expiry). */
@@ -91,7 +90,9 @@ class Oracle {
       if (phantom !== undefined)
         return this.#report("no-trace-is-invented", () => `no write has left ${phantom}, but ${sightText(sight)}`);
       // Where many versions of an element conflict, the oldest are joined into one value, which repeats what they have in common.
-      if (twice === undefined || (traces !== sight.shown && this.#disputed.size > 0)) continue;
+      // A conflicting order has no identities, so concurrent moves may repeat an element in it.
+      const isJoined = traces !== sight.shown && (this.#disputed.size > 0 || haveMet(this.#writes.filter(isMove)));
+      if (twice === undefined || isJoined) continue;
       const write = this.#writes.find(({ adds }) => adds.includes(twice)) as Write;
       this.#report(
         "no-trace-counts-twice",
@@ -101,17 +102,23 @@ class Oracle {
   }
 
   #judgeMoves(sight: Sight): void {
-    const { move, fault } = judgeLastMove(sight, this.#writes) ?? {};
+    const { move, fault } = judgeLastMove(sight, this.#writes, this.evidence) ?? {};
     if (move !== undefined) this.#moves.add(move);
     if (fault !== undefined) this.#report("a-lone-move-is-kept", () => fault);
+    // A user who orders the list again resolves a conflict about its order.
+    if (this.evidence.forgetsReads === true || this.#sights.some(hasOrderConflict)) return;
     for (const merged of judgeMergedMoves(sight, this.#writes)) {
       this.#moves.add(merged.move);
-      if (merged.fault !== undefined) this.#report("moves-of-different-elements-merge", () => merged.fault as string);
+      if (merged.fault !== undefined)
+        this.#report(
+          merged.isDisputed ? "opposite-moves-conflict" : "moves-of-different-elements-merge",
+          () => merged.fault as string,
+        );
     }
   }
 
   #judgeCounts(sight: Sight): void {
-    const miscount = miscountIn(sight, this.#writes);
+    const miscount = miscountIn(sight, this.#writes, this.evidence);
     if (miscount !== undefined) this.#report("look-alikes-all-count", () => miscount);
   }
 
@@ -132,7 +139,7 @@ class Oracle {
     // After a delete, the whole document may be in conflict.
     const mayBeInConflict =
       (element !== undefined && this.#disputed.has(element)) || this.#writes.some(({ kind }) => kind === "delete");
-    if (this.evidence.showsInsertions && !mayBeInConflict)
+    if (this.evidence.showsInsertions && this.evidence.forgetsReads !== true && !mayBeInConflict)
       this.#report(
         "each-insertion-is-shown",
         () => `${trace} of ${writeText(write)} is hidden, and no two users have changed its element: ${sightText(end)}`,
@@ -143,7 +150,8 @@ class Oracle {
   #mayHaveMet(write: Write, put: Write): boolean {
     const fromMs = Math.min(write.startMs, put.startMs);
     const toMs = latestMs(put);
-    const separates = ({ side }: Cut): boolean => (write.side === side) !== (put.side === side);
+    const separates = ({ side }: Cut): boolean =>
+      write.sides.every((one) => put.sides.every((other) => (one === side) !== (other === side)));
     const areApart = this.evidence.cuts.some((cut) => separates(cut) && cut.fromMs < fromMs && toMs < cut.toMs);
     return write !== put && write.startMs < toMs && !areApart;
   }

@@ -7,13 +7,15 @@ import type { User } from "../user.js";
 export interface Application<T> {
   readonly bucket: string;
   readonly settings: BucketChange;
+  /** The option of `kv.documents`. */
+  readonly initial?: T;
   readonly keys: readonly string[];
   readonly showsInsertions: Evidence["showsInsertions"];
   /** The mean pause of a user between two visits. */
   readonly pauseMs: number;
   /** The traces in a document, or in a part of one. */
   readonly tracesIn: (value: unknown) => Trace[];
-  /** The elements of a document that look alike, and have no trace. */
+  /** One entry for each change in a document that looks like others, and so has no trace. */
   readonly alikeIn?: (value: T) => string[];
   /** Before any fault. */
   create(user: User<T>, key: string): Promise<unknown>;

@@ -25,10 +25,10 @@ export function cart(): Application<Cart> {
     async visit(user, key, rng) {
       const item = next();
       if (rng.chance(0.6)) return user.update(key, (value = { items: [] }) => edited(value, item, rng));
-      const opened = await user.get(key);
+      const opened = await user.get(key, { items: [] });
       if (opened === undefined) return undefined;
       await user.think(rng.below(600));
-      if (key === "guest" && rng.chance(0.15)) return user.delete(opened);
+      if (key === "guest" && opened.found !== undefined && rng.chance(0.15)) return user.delete(opened);
       return user.save(opened, edited(opened.value, item, rng));
     },
   };

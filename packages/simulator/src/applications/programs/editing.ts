@@ -9,7 +9,10 @@ export interface Editing<T> {
   readonly blank: T;
 }
 
-/** One `update`, or a form that is saved up to four times, each time with the context of its last save. */
+/**
+ * One `update`, or a form that is saved up to four times, each time with the context of its last save. Now and then the user goes
+ * back to the form as it was before a save, and changes something else in it.
+ */
 export async function edit<T>(user: User<T>, key: string, rng: Rng, { change, blank }: Editing<T>): Promise<void> {
   const changed = (value: T = blank): T => {
     const draft = structuredClone(value);
@@ -20,7 +23,13 @@ export async function edit<T>(user: User<T>, key: string, rng: Rng, { change, bl
   let opened = await user.get(key, blank);
   for (let saves = rng.pick([1, 1, 2, 4]); opened !== undefined && saves > 0; saves--) {
     await user.think(100 + rng.below(700));
-    opened = await user.save(opened, changed(opened.value));
+    const before = opened;
+    opened = await user.save(before, changed(before.value));
+    if (opened === undefined || !user.reusesContext()) continue;
+    await user.think(rng.below(700));
+    const other = changed(before.value);
+    // The same value with the same context is the same save.
+    if (JSON.stringify(other) !== JSON.stringify(opened.value)) await user.save(before, other);
   }
 }
 

@@ -1,14 +1,17 @@
 /**
  * Events that look alike, appended to a list of strings or to a text. A sale is a run of three entries, such as `#7`, `pizza`, `paid`.
- * Two concurrent runs that are equal as a whole may count once, so one entry is a ticket that no other run has. The others are only counted.
+ * The ticket tells the oracle which sales a read includes, and the other entries are only counted. A list's tickets are kept beside it, so
+ * that concurrent runs are equal as a whole.
  */
 import type { Rng } from "@kvorum/core";
+import type { Trace } from "../oracle/traces.js";
 import { numberedIn, numbering, type Application } from "./application.js";
 import { edit } from "./editing.js";
 
 interface Journal {
   readonly list: string[];
   text: string;
+  readonly tickets: Record<string, Trace>;
 }
 
 const ARTICLES = ["pizza", "pizza", "pizza", "salad"];
@@ -16,13 +19,18 @@ const PAYMENTS = ["paid", "unpaid"];
 
 export function events(): Application<Journal> {
   const next = numbering();
-  // The ticket stands anywhere, so that runs begin alike, end alike, or both.
-  const sale = (rng: Rng): string[] => [rng.pick(ARTICLES), rng.pick(PAYMENTS)].toSpliced(rng.below(3), 0, next());
   const change = (journal: Journal, key: string, rng: Rng): void => {
-    if (key === "list") journal.list.push(...sale(rng));
-    else journal.text += `${sale(rng).join("\n")}\n`;
+    const sale = [rng.pick(ARTICLES), rng.pick(PAYMENTS)];
+    const ticket = next();
+    if (key === "list") {
+      journal.list.push(...sale);
+      journal.tickets[ticket] = ticket;
+    } else {
+      // The ticket stands anywhere, so that runs begin alike, end alike, or both.
+      journal.text += `${sale.toSpliced(rng.below(3), 0, ticket).join("\n")}\n`;
+    }
   };
-  const blank: Journal = { list: [], text: "" };
+  const blank: Journal = { list: [], text: "", tickets: {} };
   return {
     bucket: "events",
     settings: { merge: { "/text": "text" } },

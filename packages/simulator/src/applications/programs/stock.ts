@@ -36,14 +36,18 @@ export function stock(): Application<Product> {
         return at < COUNTS.length && user.replace(key, { stock: stocktake(at) }, { seen });
       }
       const at = next(sales, key);
-      const how = rng.pick(["update", "update", "update", "patch", "patch", "patch", "put"]);
+      const how = rng.pick(["update", "update", "patch", "patch", "put", "put", "put"]);
       if (at >= SALES_MAX) return undefined;
       const sold = (product: Product): Product => ({ stock: product.stock - sale(at) });
       if (how === "update") return user.update(key, (product) => product && sold(product));
       if (how === "patch") return user.patch(key, { increment: { "/stock": -sale(at) } }, `sale ${at}`);
       const opened = await user.get(key);
-      await user.think(rng.below(600));
-      return opened && user.save(opened, sold(opened.value));
+      await user.think(rng.below(2_000));
+      if (opened === undefined || !(await user.save(opened, sold(opened.value))) || !user.reusesContext())
+        return undefined;
+      // The till goes back to the page that it had read, and sells from there once more.
+      const again = next(sales, key);
+      return again < SALES_MAX && user.save(opened, { stock: opened.value.stock - sale(again) });
     },
   };
 }

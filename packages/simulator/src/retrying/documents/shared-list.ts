@@ -57,47 +57,25 @@ export class SharedList {
     return write && this.writes.send(rng, write);
   }
 
-  /** Counts, appends and sets a timestamp, and runs again while the owner has a version that it had not seen. Some begin without a read. */
+  /** Counts, appends and sets a timestamp, and runs again while the owner has a version that it had not seen. */
   async update(rng: Rng, send = (write: NamedWrite) => this.writes.send(rng, write)): Promise<void> {
     const { world, taken } = this.writes.stage;
     const call = ++this.#calls;
     const amount = rng.pick([1, 2, -7]);
     const startMs = world.nowMs;
-    const ended = this.#effects.filter(({ write, amount }) => write.outcome === "done" && amount !== undefined);
-    const guess = rng.chance(0.5) ? this.#remembered(rng) : undefined;
-    let given = guess;
     let losses = 0;
     for (let run = 0; run < RUNS_MAX; run++) {
-      const view = given ?? (await this.#read(rng, losses === 0 ? 0 : Math.ceil(world.nowMs - startMs)));
+      const view = await this.#read(rng, losses === 0 ? 0 : Math.ceil(world.nowMs - startMs));
       if (view === undefined) continue;
       const fields = { n: (view.list.n ?? 0) + 1, updatedAt: Math.round(world.nowMs) };
-      const document = { action: "update", hasLost: losses > 0, isRemembered: view === guess } as const;
+      const document = { action: "update", hasLost: losses > 0 } as const;
       const write = this.#create(document, view, (id) => ({ ...logged(view.list, id, amount), ...fields }));
       this.#effects.push({ write, call, amount });
       await send(write);
-      if (write.outcome === "done" && write.command.document?.isRemembered) this.#demandCurrent(write, view, ended);
       if (write.outcome !== "refused") return;
-      given = write.after && this.#viewOf(write.after);
-      if (given === undefined) losses++;
+      losses++;
       taken.mark("an update of a document ran again");
     }
-  }
-
-  /** What one of the last writes was answered with, if that was one version. */
-  #remembered(rng: Rng): View | undefined {
-    const seen = this.#effects.flatMap(({ write: { after } }) => (after?.versions.length === 1 ? after : []));
-    return seen.length === 0 ? undefined : this.#viewOf(rng.pick(seen.slice(-rng.pick([1, 1, 3]))));
-  }
-
-  /** An update that has not read must have seen all that a read would have shown (I900). */
-  #demandCurrent(write: NamedWrite, guess: View, ended: readonly Effect[]): void {
-    const { report, taken } = this.writes.stage;
-    taken.mark("an update of a document needed no read");
-    const names = namesIn(guess);
-    const missed = ended.find((each) => !names.has(each.write.name));
-    if (missed === undefined) return;
-    const what = `${write.name} has not seen ${missed.write.name}, which had ended before it began`;
-    report("updates-rebase", what, this.place.sloppy === true && "sloppy-quorum");
   }
 
   async readAll(rng: Rng): Promise<View> {

@@ -1,6 +1,6 @@
 /** Writes with an idempotency key, of which any can be sent again at any time. Each answer is compared with the earlier ones. */
 import { KVORUM_PATCH_TYPE, live, MERGE_PATCH_TYPE, operationTag } from "@kvorum/core";
-import type { GetCommand, Got, Message, PutCommand, PutDone, QuorumArg, Rng, Sibling } from "@kvorum/core";
+import type { GetCommand, Got, Message, PutCommand, QuorumArg, Rng, Sibling } from "@kvorum/core";
 import { TOTALS } from "../../world/world.js";
 import { mayRefuseRetries, sleep, type Stage, Unanswered } from "../stage.js";
 
@@ -15,8 +15,7 @@ export interface Place {
 export interface NamedWrite {
   readonly name: string;
   readonly place: Place;
-  /** Changes only if an update from a remembered value is retried as one that has read. */
-  command: PutCommand;
+  readonly command: PutCommand;
   readonly firstMs: number;
   attempts: number;
   /** `not-done`: each attempt has failed without effect. `refused`: the condition of a retry has failed, which is final (I349), or an update must run again. */
@@ -25,8 +24,6 @@ export interface NamedWrite {
   isSingle: boolean;
   /** What a register has answered. */
   answer?: string;
-  /** The document, as the last answer has shown it. */
-  after?: Read;
 }
 
 export interface Read {
@@ -112,12 +109,8 @@ export class NamedWrites {
     const wasOwner = this.#owns(member, place);
     const reply = await this.#ask(member, { ...command, operation }, timeoutMs);
     const said =
-      reply?.kind === "failed"
-        ? `${reply.failure.code}: ${reply.failure.detail}`
-        : ((reply?.kind === "put-done" ? reply.declined : undefined) ?? reply?.kind ?? "no answer");
+      reply?.kind === "failed" ? `${reply.failure.code}: ${reply.failure.detail}` : (reply?.kind ?? "no answer");
     tell(`${described(write)}, attempt ${number}${isNumbered ? "" : " (unsaid)"} through ${member}: ${said}`);
-    if (reply?.kind === "put-done" && reply.after) write.after = this.#readOf(reply.after);
-    if (reply?.kind === "put-done" && reply.declined) return this.#takeDeclined(write, reply.declined, number);
     if (reply?.kind === "put-done" && number === 1) write.isSingle = wasOwner && this.#owns(member, place);
     if (reply?.kind === "put-done" && world.roster.haveAllStartedSince(firstMs))
       taken.mark("a write was retried after all members had restarted");
@@ -159,22 +152,6 @@ export class NamedWrites {
 
   #readOf({ body, context }: Got): Read {
     return { versions: live(this.stage.lens.state(body), 0), context, body };
-  }
-
-  /** As the client does, for an update from a remembered value. */
-  #takeDeclined(write: NamedWrite, declined: PutDone["declined"], number: number): boolean {
-    const { report, taken } = this.stage;
-    const { command } = write;
-    if (declined === "unconfirmed") {
-      if (write.outcome === "refused") return true;
-      write.command = { ...command, document: command.document && { ...command.document, isRemembered: false } };
-      return false;
-    }
-    if (write.outcome === "done")
-      report("nothing-takes-effect-twice", `${described(write)} is done, and was told to run again`);
-    else write.outcome = "refused";
-    if (number > 1) taken.mark("the retry of an update found its remembered value stale");
-    return true;
   }
 
   #take(write: NamedWrite, reply: Message | undefined, number: number): boolean {

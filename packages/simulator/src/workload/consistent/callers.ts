@@ -43,6 +43,12 @@ export class Callers {
     readonly onEnd: (call: Call) => void = () => {},
   ) {}
 
+  /** Adds a change that a subscription's worker has got, as a read. */
+  witness(call: Call): void {
+    this.#begun++;
+    this.calls.push(call);
+  }
+
   get isIdle(): boolean {
     return this.#begun === this.calls.length;
   }

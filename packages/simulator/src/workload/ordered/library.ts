@@ -170,7 +170,9 @@ export class Library {
     const bytes = new Uint8Array(3 * text.length);
     const value = bytes.slice(0, primitives.text.encodeInto(text, bytes, 0));
     const written = { value, contentType: "application/json" };
-    const changes = isConsistent(item) ? undefined : recordChanges(read.versions, written, read.rules, primitives);
+    // Like the client's record for a plain put, this one keeps the ancestor of a possible conflict.
+    const options = { ...primitives, changes: "values" } as const;
+    const changes = isConsistent(item) ? undefined : recordChanges(read.versions, written, read.rules, options);
     const own: Partial<PutCommand> = { ...written, changes, context: read.context };
     this.collections.write(node, item, expires ? "expire" : "put", done, own);
   }

@@ -7,12 +7,13 @@ import { OUTCOMES_UNKNOWN, runEditors, SIDES_KEPT } from "../../../src/applicati
 
 it("I1254: sums are exact unless an editor has asked, and saved editors show the changes of others", async () => {
   const met = {};
-  // The outage of seed 12 lasts an hour, and begins with a request that is lost.
-  for (let seed = 12; seed <= count(12, 69); seed++) {
+  const wanted = [OUTCOMES_UNKNOWN, SIDES_KEPT];
+  const isMet = () => wanted.every((path) => path in met);
+  for (let seed = 12; seed <= count(12, 69) || (!isMet() && seed <= 69); seed++) {
     const { violations, acknowledged, sometimes } = await runEditors(seed, { primitives });
     expect(violations, `seed ${seed}`).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
     Object.assign(met, sometimes);
   }
-  expect(Object.keys(met)).toEqual(expect.arrayContaining([OUTCOMES_UNKNOWN, SIDES_KEPT]));
+  expect(Object.keys(met)).toEqual(expect.arrayContaining(wanted));
 }, 1_800_000);

@@ -8,13 +8,15 @@ import { CRASHES, QUESTIONS } from "../../../src/applications/offline/tab.js";
 
 it("I1660: kept changes arrive, sums are exact unless an item has asked, and all pages end equal to the cluster", async () => {
   const met = {};
-  for (let seed = 2; seed <= count(2, 100); seed++) {
+  const wanted = [CRASHES, QUESTIONS, TUNNELS];
+  const isMet = () => wanted.every((path) => path in met);
+  for (let seed = 4; seed <= count(4, 100) || (!isMet() && seed <= 100); seed++) {
     const { violations, acknowledged, sometimes } = await runOffline(seed, { primitives });
     expect(violations, `seed ${seed}`).toEqual([]);
     expect(acknowledged).toBeGreaterThan(50);
     Object.assign(met, sometimes);
   }
-  expect(Object.keys(met)).toEqual(expect.arrayContaining([CRASHES, QUESTIONS, TUNNELS]));
+  expect(Object.keys(met)).toEqual(expect.arrayContaining(wanted));
 }, 1_800_000);
 
 it("a seed gives the same run again", async () => {

@@ -1,7 +1,7 @@
 /** The oracle of the applications reports each kind of loss, and accepts what users have asked for (I910, I911). */
 import { Rng } from "@kvorum/core";
 import { describe, expect, it } from "vitest";
-import type { Evidence, Sight, Write } from "../../../src/applications/oracle/evidence.js";
+import { DISCARDED, type Evidence, type Sight, type Write } from "../../../src/applications/oracle/evidence.js";
 import { judgeDocument, type Verdict } from "../../../src/applications/oracle/oracle.js";
 import { applicationsOf } from "../../../src/applications/programs/all.js";
 import { sale, stocktake, tracesInStock } from "../../../src/applications/programs/stock.js";
@@ -19,10 +19,13 @@ function applicationNamed(name: string): ReturnType<typeof applicationsOf>[numbe
   return [1, 2, 3].flatMap((seed) => applicationsOf(seed, new Rng(1))).find(({ bucket }) => bucket === name)!;
 }
 
-it("five seeds in a row run each of the ten applications twice, and the even ones also the boards", () => {
+it("five seeds in a row run each of the ten applications twice, one with equal changes, and the even ones the boards", () => {
   const all = [7, 8, 9, 10, 11].flatMap((seed) => applicationsOf(seed, new Rng(1)).map(({ bucket }) => bucket));
-  const buckets = all.filter((bucket) => bucket !== "boards");
-  expect(all.length - buckets.length).toBe(2);
+  const further = ["boards", "bills", "polls", "seats"];
+  const buckets = all.filter((bucket) => !further.includes(bucket));
+  expect(all.filter((bucket) => further.includes(bucket)).join(" ")).toBe(
+    "polls seats boards bills polls boards seats",
+  );
   expect([...new Set(buckets)].map((name) => buckets.filter((each) => each === name).length)).toEqual(
     Array(10).fill(2),
   );
@@ -65,7 +68,15 @@ describe.each([
       update: (_key: string, change: (value: unknown) => typeof stored) => write(change(stored)),
       patch: (_key: string, { increment }) => write({ stock: stored.stock + increment["/stock"] }),
     };
-    const desk = { side: 0, documents, timeline, tracesIn, alikeIn, evidenceOf: () => evidence };
+    const desk = {
+      side: 0,
+      documents,
+      contextsMet: new Set(),
+      timeline,
+      tracesIn,
+      alikeIn,
+      evidenceOf: () => evidence,
+    };
     const userOf = (name: string) => new User({ ...desk, name, wrote: () => {} } as never);
     const work = async (name: string): Promise<void> => {
       const user = userOf(name);
@@ -98,7 +109,7 @@ describe.each([
 });
 
 function write(atMs: number, adds: string[], more: Partial<Write> = {}): Write {
-  const call = { user: "ada", side: 0, kind: "edit", call: "put", outcome: "acknowledged" } as const;
+  const call = { user: "ada", sides: [0], kind: "edit", call: "put", outcome: "acknowledged" } as const;
   const { removes = [], saw = removes } = more;
   const left = [...saw.filter((trace) => !removes.includes(trace)), ...adds];
   return { ...call, startMs: atMs, endMs: atMs + 1, saw, left, adds, addsAlike: [], removes, ...more };
@@ -165,16 +176,17 @@ describe("a trace", () => {
   it("gives way to a later stocktake, but not to an earlier one or one across a cut", () => {
     const sold = write(5, ["sale 0"]);
     const end = [sight(99, ["stocktake 1"])];
-    const counted = (atMs: number, side: number) => write(atMs, ["stocktake 1"], { kind: "replace", side });
+    const counted = (atMs: number, side: number) => write(atMs, ["stocktake 1"], { kind: "replace", sides: [side] });
     const cuts = [{ side: 0, fromMs: 1, toMs: 20 }];
     expect(violated([sold, counted(9, 0)], end, { cuts })).toEqual([]);
     expect(violated([sold, counted(30, 1)], end, { cuts })).toEqual([]);
     expect(violated([sold, counted(9, 1)], end, { cuts })).toEqual(LOST);
+    expect(violated([{ ...sold, sides: [0, 1] }, counted(9, 1)], end, { cuts })).toEqual([]);
     expect(violated([counted(2, 0), sold], end)).toEqual(LOST);
   });
 
   it("gives way to a stocktake at another site while only a third one is cut off", () => {
-    const writes = [write(5, ["sale 0"]), write(9, ["stocktake 1"], { kind: "replace", side: 1 })];
+    const writes = [write(5, ["sale 0"]), write(9, ["stocktake 1"], { kind: "replace", sides: [1] })];
     const whileCut = (side: number) =>
       violated(writes, [sight(99, ["stocktake 1"])], { cuts: [{ side, fromMs: 1, toMs: 20 }] });
     expect([0, 1, 2].map(whileCut)).toEqual([LOST, LOST, []]);
@@ -305,9 +317,15 @@ describe("a move", () => {
     expect(violated(writes, [sight(9, [c, b, a, c, ofB, ofC])])).toEqual(["no-trace-counts-twice"]);
   });
 
-  it("may give way to a concurrent move of the same element", () => {
-    const other = write(2, ["c-moved#4"], { saw: [a, b, c], left: [a, c, b, "c-moved#4"] });
-    expect(violated([created, first, other], [sight(9, [a, c, b, ofC, "c-moved#4"])])).toEqual([]);
+  it("gives way to a concurrent move of the same element only with a conflict that shows it", () => {
+    const e = "e/#9";
+    const saw = [a, b, c, d, e];
+    const up = write(2, [ofC], { saw, left: [c, a, b, d, e, ofC] });
+    const down = write(2, ["c-moved#4"], { saw, left: [a, b, d, e, c, "c-moved#4"] });
+    const withConflict = (...candidates: string[][]) =>
+      violated([write(0, saw), up, down], [sight(9, [...down.left, ofC], { questions: [candidates] })]);
+    expect(withConflict()).toEqual(["opposite-moves-conflict"]);
+    expect(withConflict([c, a, b, d, e], [a, b, d, e, c])).toEqual([]);
   });
 
   it("gives way to a later move, which is kept in turn", () => {
@@ -346,6 +364,32 @@ it("elements that look alike count once for each write that has taken effect", (
   expect(violated([ada, bob], both("pizza", "paid", "pizza", "unpaid", "paid"))).toEqual(MISCOUNTED);
   expect(violated([ada, bob], onlyAda)).toEqual(LOST);
   expect(violated([ada, { ...bob, outcome: "unknown" }], onlyAda)).toEqual([]);
+});
+
+describe("equal changes without a trace", () => {
+  const sold = (atMs: number, more: Partial<Write> = {}) => write(atMs, [], { addsAlike: ["sale"], ...more });
+  const showing = (atMs: number, count: number, more: Partial<Sight> = {}) =>
+    sight(atMs, [], { alike: Array(count).fill("sale"), ...more });
+  const MISCOUNTED = ["look-alikes-all-count"];
+
+  it("count once each in the end, and at most once if their outcome is unknown", () => {
+    const writes = [sold(1), sold(1), sold(1, { outcome: "unknown" }), sold(1, { outcome: "refused" })];
+    const verdicts = [1, 2, 3, 4].map((count) => violated(writes, [showing(9, count)]));
+    expect(verdicts).toEqual([MISCOUNTED, [], [], MISCOUNTED]);
+  });
+
+  it("may be missing from an earlier read, but are never shown before they have begun", () => {
+    const earlier = (count: number) => violated([sold(1), sold(7)], [showing(9, 2)], { sights: [showing(4, count)] });
+    expect([0, 1, 2].map(earlier)).toEqual([[], [], MISCOUNTED]);
+  });
+
+  it("may be missing from a number if a conflict or the history shows it, but not from a list", () => {
+    const writes = [sold(1), sold(1)];
+    const disputed = [showing(9, 1, { questions: [[[], []]] })];
+    expect(violated(writes, disputed)).toEqual([]);
+    expect(violated(writes, [showing(9, 1)], { history: new Set([DISCARDED]) })).toEqual([]);
+    expect(violated(writes, disputed, { showsInsertions: true })).toEqual(MISCOUNTED);
+  });
 });
 
 it("a stock tells its stocktake, and how often each sale counts", () => {

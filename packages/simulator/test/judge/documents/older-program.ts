@@ -1,8 +1,8 @@
 /** A program whose schema knows neither owners nor reminders, and has a default that no other program knows. */
 import { z } from "zod";
-import { jsonCodec } from "../../../../client/src/codecs/json-codec.js";
-import { aidsOf } from "../../../../client/src/codecs/merge-aids.js";
-import { withSchema } from "../../../../client/src/codecs/schema.js";
+import { jsonCodec } from "../../../../client/src/values/codecs/json-codec.js";
+import { aidsOf } from "../../../../client/src/values/codecs/merge-aids.js";
+import { withSchema } from "../../../../client/src/values/codecs/schema.js";
 import { bytesOf, textOf } from "../../../../core/test/merging/support.js";
 import type { TodoList } from "./todo-list.js";
 

@@ -12,6 +12,7 @@ import type { StorageError } from "../../../ports/storage.js";
 import { entryOf, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "../facts/bucket-entry.js";
 import type { FactStore } from "../facts/fact-store.js";
 import * as facts from "../facts/facts.js";
+import { isPiece, splitPieces } from "../facts/schema-pieces.js";
 
 /** A decoded fact about a bucket, as one member has published it. */
 interface Published {
@@ -39,6 +40,11 @@ type Done = (error: StorageError | undefined) => void;
  * can decode this value, so it has no effect.
  */
 const WITHDRAWN = Uint8Array.of(0);
+
+/** The name of the piece of a schema that this fact holds, if it is one of those. */
+function pieceIn({ entry }: Published): string | undefined {
+  return [...entry.settings.keys()].find(isPiece);
+}
 
 export class BucketFacts {
   /** The facts of all members about buckets, by `instance/key`. */
@@ -112,7 +118,8 @@ export class BucketFacts {
    * be published as a fact, for example because it is too large, or undefined if it can.
    */
   problemOf(bucket: string, entry: BucketEntry): string | undefined {
-    const slot = facts.encodeSlot(this.primitives, { ...entry, bucket, serial: Number.MAX_SAFE_INTEGER });
+    const { others: settings } = splitPieces(entry.settings);
+    const slot = facts.encodeSlot(this.primitives, { ...entry, settings, bucket, serial: Number.MAX_SAFE_INTEGER });
     return facts.factProblem(this.primitives, `${facts.slotPrefix}0`, slot);
   }
 
@@ -121,8 +128,29 @@ export class BucketFacts {
    * ones. An empty entry frees the numbered fact (slot) for another bucket. Calls for the same bucket must not overlap.
    */
   publish(bucket: string, entry: BucketEntry, done: Done): void {
+    const { pieces, others } = splitPieces(entry.settings);
+    const own = this.#of(bucket).filter(({ by }) => by === this.#self);
+    const held = new Set(own.map(pieceIn));
+    const outdated = own.filter((each) => pieceIn(each) !== undefined && !pieces.has(pieceIn(each) as string));
+    // In this order, a crash leaves the old schema or the new one.
+    const steps: (readonly [BucketEntry, string | undefined])[] = [
+      ...[...pieces]
+        .filter(([name]) => !held.has(name))
+        .map((piece) => [{ ...NO_ENTRY, settings: new Map([piece]) }, undefined] as const),
+      [{ ...entry, settings: others }, this.#ownSlot(bucket)?.key],
+      ...outdated.map(({ key }) => [NO_ENTRY, key] as const),
+    ];
+    const next: Done = (error) => {
+      const step = error === undefined ? steps.shift() : undefined;
+      if (step === undefined) done(error);
+      else this.#publishSlot(bucket, ...step, next);
+    };
+    next(undefined);
+  }
+
+  /** `held` is the key of the slot that `entry` replaces, if any. */
+  #publishSlot(bucket: string, entry: BucketEntry, held: string | undefined, done: Done): void {
     const isEmpty = entry.settings.size === 0 && entry.resetAt === NO_STAMP;
-    const held = this.#ownSlot(bucket)?.key;
     if (isEmpty && held === undefined) return done(undefined);
     const key = held ?? this.#freeSlots.pop() ?? facts.slotPrefix + this.#slots++;
     const slot = { ...entry, bucket: isEmpty ? "" : bucket, serial: ++this.#serial };
@@ -149,7 +177,7 @@ export class BucketFacts {
   }
 
   #ownSlot(bucket: string): Published | undefined {
-    return this.#of(bucket).find(({ by, whole }) => by === this.#self && whole === undefined);
+    return this.#of(bucket).find((each) => each.by === this.#self && !each.whole && pieceIn(each) === undefined);
   }
 
   #publish(key: string, value: Uint8Array, done: Done): void {

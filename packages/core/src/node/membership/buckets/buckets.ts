@@ -16,20 +16,14 @@ import type { StorageError } from "../../../ports/storage.js";
 import type { ConflictMode } from "../../../versions/key-state.js";
 import type { BucketChange, BucketConfig, BucketEdit, Reply } from "../../api/api.js";
 import { bucketChangeProblem, defaultBucketSettings, kindOfBucket } from "../../api/bucket-change.js";
+import { schemaIn } from "../../api/schema-setting.js";
 import type { TableBucket } from "../../api/table-buckets.js";
 import type { Environment } from "../../environment.js";
 import { entryOf, mergeEntries, NO_ENTRY, type BucketEntry } from "../facts/bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "../facts/fact-store.js";
-import {
-  folded,
-  owesRepetition,
-  PART_STAMP_LEAD,
-  repeated,
-  settingsOf,
-  wholesAfter,
-  withParts,
-} from "./setting-parts.js";
+import { joinedPieces } from "../facts/schema-pieces.js";
+import { folded, PART_STAMP_LEAD, settingsOf, wholesAfter, withParts } from "./setting-parts.js";
 import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 
 export interface BucketsOptions {
@@ -128,6 +122,10 @@ export class Buckets {
 
   config(bucket: string): BucketConfig {
     return { ...(this.#configs.get(bucket) ?? this.#default) };
+  }
+
+  keepsLastWrite(bucket: string): boolean {
+    return this.#configs.get(bucket)?.conflicts === "lww";
   }
 
   kindOf(bucket: string): KeyKind {
@@ -269,17 +267,14 @@ export class Buckets {
    * Converts an edit that changes individual merge rules or indexes (`parts`) into a change of the whole settings
    * `merge` and `indexes` that has the same result on the bucket's current settings.
    */
-  wholeChangeOf(bucket: string, { parts, ...change }: BucketEdit): BucketChange {
+  wholeChangeOf(bucket: string, edit: BucketEdit): BucketChange {
+    const { parts, ifAbsent: _condition, ...change } = edit;
     return parts === undefined ? change : { ...change, ...wholesAfter(this.#facts.merged(bucket), parts) };
   }
 
   /** Changes the given settings of a bucket, and calls `reply` when the change is on this member's disk. */
-  set(
-    bucket: string,
-    { consistency, ordered, parts, ...settings }: BucketEdit,
-    reply: Reply<true>,
-    late = NEVER_LATE,
-  ): void {
+  set(bucket: string, asked: BucketEdit, reply: Reply<true>, late = NEVER_LATE): void {
+    const { consistency, ordered, parts, ifAbsent: _condition, ...settings } = asked;
     const { environment, stamp } = this.#options;
     const { identity } = environment;
     const edit: Edit = (entry) => {
@@ -374,16 +369,9 @@ export class Buckets {
     this.#edit(bucket, edit, () => {});
   }
 
-  /**
-   * Publishes again what this member gossips about a bucket, if that is outdated. There are two such cases:
-   *
-   * - This member still gossips settings from before the bucket's deletion.
-   * - A change of a single merge rule or index is gossiped separately, and is also repeated in the setting `merge` or
-   *   `indexes`, which lists all of them and is all that release 0.4 reads. This member has made such a change, and
-   *   that list now lacks some member's change, because several were made concurrently.
-   */
+  /** Publishes again what this member gossips about a bucket, if that has settings from before the bucket's deletion. */
   #tidy(bucket: string): void {
-    const isDue = this.#facts.hasOutdated(bucket, this.#self) || owesRepetition(this.#facts.merged(bucket), this.#self);
+    const isDue = this.#facts.hasOutdated(bucket, this.#self);
     if (isDue && !this.#turns.has(bucket)) this.#edit(bucket, ok, () => {});
   }
 
@@ -420,9 +408,8 @@ export class Buckets {
     const facts = this.#facts;
     const edited = edit({ ...facts.own(bucket), settings: facts.merged(bucket).settings });
     if (!edited.ok) return done(edited);
-    const { resetAt } = facts.merged(bucket);
-    const full = repeated(edited.value, this.#self, resetAt);
-    const entry = facts.problemOf(bucket, full) === undefined ? full : folded(edited.value, this.#self);
+    const full = edited.value;
+    const entry = facts.problemOf(bucket, full) === undefined ? full : folded(full, this.#self);
     const problem = facts.problemOf(bucket, entry);
     if (problem !== undefined) return done(fail("bad-parameter", `the settings can't be stored: ${problem}`));
     const arriving = this.#configs.has(bucket) || entry.settings.size === 0 ? 0 : 1;
@@ -439,7 +426,7 @@ export class Buckets {
   #apply(bucket: string): void {
     const merged = this.#facts.merged(bucket);
     if (merged.settings.size === 0) this.#configs.delete(bucket);
-    else this.#configs.set(bucket, this.#configOf(merged, this.#default.n));
+    else this.#configs.set(bucket, this.#configOf(merged, this.#default.n, this.#configs.get(bucket)));
     const config = this.#configs.get(bucket) ?? this.#default;
     if (config.indexes === undefined) this.#indexed.delete(bucket);
     else this.#indexed.set(bucket, config);
@@ -461,7 +448,10 @@ export class Buckets {
       this.#options.onDeleted(bucket, this.#facts.own(bucket).deletedAt === merged.deletedAt);
   }
 
-  #configOf(entry: BucketEntry, n: number): BucketConfig {
+  #configOf(entry: BucketEntry, n: number, before?: BucketConfig): BucketConfig {
+    const text = joinedPieces(entry.settings);
+    // Until all pieces of a new schema have arrived, the old one applies.
+    const schema = text === undefined ? before?.schema : schemaIn(text);
     const values = settingsOf(entry);
     // A consistent bucket ignores the settings that do not apply to it. Another member may have set them before it
     // learned that the bucket is consistent.
@@ -470,7 +460,7 @@ export class Buckets {
       consistency === "consistent"
         ? { consistency, ...(ordered && { ordered }), ttl: values.ttl, indexes: values.indexes }
         : values;
-    const { ttl, merge, changes, indexes, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
+    const { ttl, merge, changes, indexes, schema: _, ...others } = { ...defaultBucketSettings, ...(suiting as object) };
     const config = {
       n,
       ...others,
@@ -478,6 +468,7 @@ export class Buckets {
       ...(merge !== null && Object.keys(merge).length > 0 && { merge }),
       ...(changes !== defaultBucketSettings.changes && { changes }),
       ...(indexes && Object.keys(indexes).length > 0 && { indexes }),
+      ...(schema && { schema }),
     };
     const merging = JSON.stringify({
       merge: config.merge,

@@ -4,12 +4,13 @@
  *
  * A *part* is a setting for one rule or index, named like `merge /stock` or `indexes byDue`. Its value is null after a
  * removal. It overrides that rule or index in the *whole* setting, `merge` or `indexes`, unless the whole setting is
- * newer. Release 0.4 reads only whole settings, so the parts are repeated in them.
+ * newer.
  */
 import type { Stamp } from "../../../base/hlc.js";
 import type { BucketChange, SettingParts } from "../../api/api.js";
 import { bucketChangeProblem, PARTED, type Parted } from "../../api/bucket-change.js";
-import { isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry, type Setting } from "../facts/bucket-entry.js";
+import { isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "../facts/bucket-entry.js";
+import type { Setting } from "../facts/setting.js";
 
 /**
  * A bucket's merge rules and indexes can be changed one at a time. Such a change (a *part*) gets a timestamp that is
@@ -55,12 +56,12 @@ export function wholesAfter(entry: BucketEntry, parts: SettingParts): BucketChan
   for (const setting of PARTED) {
     const all = new Map<string, unknown>(Object.entries(before[setting] ?? {}));
     for (const [name, value] of Object.entries(parts[setting] ?? {})) {
-      if (parts.mode !== "patch") {
+      if (parts.mode === "add" || parts.mode === "restore") {
         if (!all.has(name) && (parts.mode === "add" || !mayBeRemoved(entry, setting, name))) all.set(name, value);
       } else if (value === null) all.delete(name);
       // An index is patched field by field. A merge rule is an object with a single field, which names its kind, so it
       // is replaced completely.
-      else all.set(name, patched(setting === "indexes" ? all.get(name) : undefined, value));
+      else all.set(name, patched(setting === "indexes" && parts.mode === "patch" ? all.get(name) : undefined, value));
       wholes[setting] = Object.fromEntries(all);
     }
   }
@@ -92,38 +93,18 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
 }
 
 /**
- * A change of a single merge rule or index is stored as a setting of its own (a *part*), which release 0.4 does not
- * read. This function therefore repeats such changes in the settings `merge` and `indexes`, which list all rules and
- * all indexes.
- *
- * Such a complete list overrides all parts that are older than it. With the current time as its timestamp, it would
- * undo a part that another member has just made, and that this member has not heard of. It would also undo a user's
- * concurrent replacement of the whole list. So it gets only its previous timestamp plus one, which is enough to replace
- * its previous value. That timestamp must also exceed `resetAt`, up to which settings count as deleted with the bucket.
- */
-export function repeated(entry: BucketEntry, by: number, resetAt: Stamp): BucketEntry {
-  return withWholes(entry, outdatedWholes(entry), by, (setting) =>
-    Math.max(resetAt, entry.settings.get(setting)?.stamp ?? 0),
-  );
-}
-
-/**
  * Merges the changes of individual rules and indexes (the *parts*) into the whole settings `merge` and `indexes`, and
  * drops the parts. This is for an entry that is too large with both. It can undo another member's concurrent change of
  * a part.
  */
 export function folded(entry: BucketEntry, by: number): BucketEntry {
   const parted = PARTED.filter((setting) => partsOf(entry, setting).length > 0);
-  return withWholes(entry, parted, by, (setting) => partsOf(entry, setting)[0]?.[1].stamp ?? 0);
-}
-
-/**
- * Whether the member `by` must republish a bucket's complete setting `merge` or `indexes`, which is all that release
- * 0.4 reads. It must if it has changed a single rule or index in that setting, and the complete setting lacks some such
- * change. That happens when members change different rules or indexes concurrently.
- */
-export function owesRepetition(entry: BucketEntry, by: number): boolean {
-  return outdatedWholes(entry).some((setting) => partsOf(entry, setting).some(([, part]) => part.by === by));
+  const wholeOf = (setting: Parted): Setting => ({
+    stamp: ((partsOf(entry, setting)[0]?.[1].stamp ?? 0) + 1) as Stamp,
+    by,
+    json: JSON.stringify(settingsOf(entry)[setting]),
+  });
+  return mergeEntries(entry, { ...NO_ENTRY, settings: new Map(parted.map((setting) => [setting, wholeOf(setting)])) });
 }
 
 /**
@@ -150,24 +131,6 @@ function partsOf({ settings }: BucketEntry, setting: Parted): (readonly [string,
     .filter(([name]) => name.startsWith(`${setting} `))
     .map(([name, part]) => [name.slice(setting.length + 1), part] as const)
     .sort(([, a], [, b]) => Number(isNewer(b, a)) - Number(isNewer(a, b)));
-}
-
-function outdatedWholes(entry: BucketEntry): Parted[] {
-  return PARTED.filter(
-    (setting) =>
-      partsOf(entry, setting).length > 0 &&
-      JSON.stringify(settingsOf(entry)[setting]) !== entry.settings.get(setting)?.json,
-  );
-}
-
-function withWholes(entry: BucketEntry, some: Parted[], by: number, floorOf: (setting: Parted) => number): BucketEntry {
-  const wholeOf = (setting: Parted): Setting => ({
-    stamp: (floorOf(setting) + 1) as Stamp,
-    by,
-    json: JSON.stringify(settingsOf(entry)[setting]),
-  });
-  if (some.length === 0) return entry;
-  return mergeEntries(entry, { ...NO_ENTRY, settings: new Map(some.map((setting) => [setting, wholeOf(setting)])) });
 }
 
 function jsonByName(whole: unknown): Map<string, string> {

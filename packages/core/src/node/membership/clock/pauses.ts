@@ -34,6 +34,8 @@ export class Pauses {
    * them.
    */
   #readAtMs = -Infinity;
+  /** When this process last noticed a stall or a pause, on the monotonic clock. */
+  #stalledAtMs = -Infinity;
   #waiting: (() => void)[] = [];
   /** Called when this process has stalled briefly, which shows in a periodic timer that is late by {@link STALL_MS}. */
   onStall: () => void = () => {};
@@ -59,7 +61,9 @@ export class Pauses {
       for (; ; this.notice()) {
         this.#dueMs = this.clock.monotonicMs() + lookMs;
         yield* sleep(this.clock, lookMs, IDLE);
-        if (this.clock.monotonicMs() - this.#dueMs > STALL_MS) this.onStall();
+        if (this.clock.monotonicMs() - this.#dueMs <= STALL_MS) continue;
+        this.#stalledAtMs = this.clock.monotonicMs();
+        this.onStall();
       }
     } finally {
       this.#dueMs = Infinity;
@@ -80,7 +84,7 @@ export class Pauses {
       this.#readAtMs = Infinity;
       this.#awaitCalm();
     }
-    this.#wokeAtMs = this.#dueMs = nowMs;
+    this.#stalledAtMs = this.#wokeAtMs = this.#dueMs = nowMs;
     this.onPause();
   }
 
@@ -97,6 +101,11 @@ export class Pauses {
   hasInterrupted(startedAtMs: number): boolean {
     this.notice();
     return startedAtMs < this.#wokeAtMs - limits.pauseMs;
+  }
+
+  /** Whether this process has stood still since `startedAtMs`, if only briefly. */
+  hasStalled(startedAtMs: number): boolean {
+    return startedAtMs < this.#stalledAtMs || this.clock.monotonicMs() - this.#dueMs > STALL_MS;
   }
 
   /**

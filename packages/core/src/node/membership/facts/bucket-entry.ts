@@ -6,20 +6,11 @@
 import { MalformedError, type Reader, type Writer } from "../../../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../../base/hlc.js";
 import { bucketProblem } from "../../../base/names.js";
-import { isSettingName, bucketChangeProblem, PARTED } from "../../api/bucket-change.js";
-
-export interface Setting {
-  readonly stamp: Stamp;
-  /**
-   * The instance id of the member that gave this setting of a bucket its value. It breaks ties between equal
-   * timestamps.
-   */
-  readonly by: number;
-  /**
-   * The setting's value. It is kept as JSON, so that a member can pass on a setting that only a later release knows.
-   */
-  readonly json: string;
-}
+import type { BucketChange } from "../../api/api.js";
+import { isSettingName, bucketChangeProblem, defaultBucketSettings, PARTED } from "../../api/bucket-change.js";
+import { schemaText } from "../../api/schema-setting.js";
+import { piecesOf } from "./schema-pieces.js";
+import type { Setting } from "./setting.js";
 
 export interface BucketEntry {
   readonly settings: ReadonlyMap<string, Setting>;
@@ -76,15 +67,25 @@ export function isNewer(a: Omit<Setting, "json">, b: Omit<Setting, "json">): boo
  * undefined are left out.
  */
 export function entryOf(values: object, stamp: Stamp, by: number): BucketEntry {
-  const named = Object.entries(values).filter(([name, value]) => isSettingName(name) && value !== undefined);
+  const { schema, ...others } = values as BucketChange;
+  const named = Object.entries(others).filter(([name, value]) => isSettingName(name) && value !== undefined);
   const settings = new Map(named.map(([name, value]) => [name, { stamp, by, json: JSON.stringify(value) }]));
+  // The defaults of a new bucket need not say that it has no schema.
+  if (schema !== undefined && values !== defaultBucketSettings)
+    for (const piece of piecesOf(schema === null ? "" : schemaText(schema), stamp, by)) settings.set(...piece);
   return { ...NO_ENTRY, settings };
 }
 
 /** The values of the settings that this release knows. */
 export function valuesOf({ settings }: BucketEntry): Record<string, unknown> {
   const known = [...settings].filter(([name]) => isSettingName(name));
-  return Object.fromEntries(known.map(([name, { json }]) => [name, JSON.parse(json) as unknown]));
+  const values = Object.fromEntries(known.map(([name, { json }]) => [name, JSON.parse(json) as unknown]));
+  return withRenamedValues(values);
+}
+
+/** Releases before 0.7 have stored their default of `changes` under another name, and have told it to linked sites. */
+export function withRenamedValues<Values extends { readonly changes?: unknown }>(values: Values): Values {
+  return values.changes === "digests" ? { ...values, changes: "paths" } : values;
 }
 
 export function newestStampOf({ settings, resetAt, deletedAt }: BucketEntry): Stamp {

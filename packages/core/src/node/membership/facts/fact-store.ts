@@ -16,17 +16,9 @@ import type { Change } from "../../../gossip/origin.js";
 import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../../gossip/state.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { MetaWrite, Storage, StorageError } from "../../../ports/storage.js";
-import {
-  addressKey,
-  adminKey,
-  factPrefix,
-  factProblem,
-  protocol3Key,
-  protocol4Key,
-  protocol5Key,
-  protocol6Key,
-  YES,
-} from "./facts.js";
+import { PROTOCOL_VERSION } from "../../../wire/protocol.js";
+import { EARLIER_PROTOCOL_KEYS } from "./release-0.6.js";
+import { addressKey, factPrefix, factProblem, protocolKey, YES } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
 
 const ownPrefix = "own/";
@@ -127,7 +119,7 @@ export class FactStore {
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
     const republish = new Map([[START_KEY, options.proof.entry(boot)]]);
-    for (const key of [adminKey, protocol3Key, protocol4Key, protocol5Key, protocol6Key]) republish.set(key, YES);
+    for (const key of [...EARLIER_PROTOCOL_KEYS, protocolKey(PROTOCOL_VERSION)]) republish.set(key, YES);
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];

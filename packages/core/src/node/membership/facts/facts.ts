@@ -37,32 +37,27 @@ export const bucketPrefix = "fact/bucket/";
  * the prefix, and describes one bucket ({@link BucketSlot}).
  */
 export const slotPrefix = "fact/buckets/";
+/** The key of the fact with which a member says that it speaks this version of the peer protocol. */
+export function protocolKey(version: number): string {
+  return `fact/protocol${version}`;
+}
 /**
- * A member publishes this fact to announce three abilities of its release. It understands the facts in which each
- * setting of a bucket has its own timestamp (those under `slotPrefix`). It can confirm to another member that an
- * administrative change is on its disk (decision 61). And it can decode keys' states in the binary format 3.
+ * The key of the fact which says that members of protocols before this version can no longer be in the cluster, because
+ * a release that refuses them has started.
  */
-export const adminKey = "fact/admin";
-/**
- * This fact says that no member runs release 0.1 any more. Members of release 0.3 wait for it before they write keys'
- * states in the binary format 3, which 0.1 cannot read.
- */
-export const upgradedKey = "fact/upgraded";
-/**
- * A member publishes this fact to say that it supports version 3 of the peer protocol, and the journal of deduplication
- * records. The fact under `allProtocol3Key` says that all members do.
- */
-export const protocol3Key = "fact/protocol3";
-export const allProtocol3Key = "fact/all-protocol3";
-export const protocol4Key = "fact/protocol4";
+export function allProtocolKey(version: number): string {
+  return `fact/all-protocol${version}`;
+}
+/** This fact also has the time at which the cluster stopped running release 0.2, whose versions merge differently. */
+export const allProtocol3Key = /* @__PURE__ */ allProtocolKey(3);
 /**
  * Concurrent edits of a JSON value all expire at the latest of their expiry times, while in release 0.3 each expired at
  * its own. This fact has the time from which the newer rule applies in this cluster. If several members publish it, the
  * earliest time counts.
  */
 export const sharedExpiryKey = "fact/shared-expiry";
-export const protocol5Key = "fact/protocol5";
-export const protocol6Key = "fact/protocol6";
+/** How far a member's list of purges goes: its boot and its count, each a u48. This is not durable. */
+export const purgesKey = "state/purges";
 export const addressKey = "fact/address";
 /**
  * A member publishes this fact to say that its release responds to the authentication challenge in a connection's
@@ -78,8 +73,10 @@ export const tokenPrefix = "fact/access/token/";
  * with a timestamp.
  */
 export const linkPrefix = "fact/link/";
+/** The prefix of the facts that define subscriptions. They have the same form as those of links. */
+export const subscriptionPrefix = "fact/subscription/";
 /** The prefixes of the facts that a member publishes when it carries out an operator's request. */
-export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix];
+export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix, subscriptionPrefix];
 /**
  * The gossip key for a member's version of the ring, and how many partitions it still has to move or to receive. Like
  * all keys under `state/`, it is not stored durably.
@@ -219,7 +216,8 @@ function problemIn(primitives: Primitives, key: string, value: Uint8Array, stamp
     const slot = readSlot(reader);
     return newestStampOf(slot) > stampMax ? TOO_LATE : slotProblem(slot);
   }
-  if (key.startsWith(linkPrefix)) return readStamp(reader) > stampMax ? TOO_LATE : undefined;
+  if (key.startsWith(linkPrefix) || key.startsWith(subscriptionPrefix))
+    return readStamp(reader) > stampMax ? TOO_LATE : undefined;
   if (key.startsWith(tokenPrefix)) return tokenProblem(readToken(reader, key.slice(tokenPrefix.length)));
   if (key === addressKey) {
     const { name, address, http, starts } = readAddressFact(reader);

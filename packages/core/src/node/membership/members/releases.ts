@@ -1,4 +1,4 @@
-/** Says which protocol a member speaks, and when the cluster has stopped running releases 0.2 and 0.3 (decision 47). */
+/** Records when the cluster has stopped running earlier releases. Versions that they stored merge by these times. */
 import { Reader, Writer } from "../../../base/bytes.js";
 import { stampMs } from "../../../base/hlc.js";
 import { limits } from "../../../base/limits.js";
@@ -8,17 +8,10 @@ import type { TimeOfRelease02 } from "../../../merging/record/release-0.2.js";
 import type { Clock } from "../../../ports/clock.js";
 import type { MetaWrite } from "../../../ports/storage.js";
 import type { Ring } from "../../../ring/ring.js";
+import { OLDEST_PROTOCOL } from "../../../wire/protocol.js";
 import { FactStore } from "../facts/fact-store.js";
-import {
-  allProtocol3Key,
-  protocol3Key,
-  protocol4Key,
-  protocol5Key,
-  protocol6Key,
-  sharedExpiryKey,
-  upgradedKey,
-  YES,
-} from "../facts/facts.js";
+import { addressKey, allProtocol3Key, allProtocolKey, protocolKey, sharedExpiryKey, YES } from "../facts/facts.js";
+import { knowsRelease06 } from "../facts/release-0.6.js";
 import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */
@@ -39,6 +32,7 @@ interface Upgraded {
 export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
   #sharedFromMs: number | undefined;
+  #of06: { readonly ring: Ring; readonly isIncluded: boolean } | undefined;
   /**
    * A cache for `timeOfRelease02`, the period in which this cluster ran release 0.2. Every read needs that period,
    * because versions that 0.2 has written are merged differently. It is stored with the two inputs from which it was
@@ -55,25 +49,30 @@ export class Releases {
   ) {
     facts.watch(allProtocol3Key, () => (this.#upgrades = undefined));
     facts.watch(sharedExpiryKey, () => (this.#sharedFromMs = undefined));
+    for (const protocol of [6, 7]) facts.watch(protocolKey(protocol), () => (this.#of06 = undefined));
+  }
+
+  /** Whether a member is known to run release 0.6. */
+  get includes06(): boolean {
+    const { ring } = this.memberTable;
+    if (this.#of06?.ring !== ring || this.#of06.isIncluded)
+      this.#of06 = { ring, isIncluded: knowsRelease06(this.facts.gossip, ring.members) };
+    return this.#of06.isIncluded;
   }
 
   /**
-   * Publishes the facts that say that no member runs release 0.1 or 0.2 any more, unless some member has done so. This
-   * release never runs in one cluster with those, so that is true even if other members are still stopped. From the
-   * same facts, members of 0.3 learn that they may use all formats.
+   * Publishes the facts that say that no member runs too old a release any more, unless some member has done so. This
+   * release never runs in one cluster with those, so that is true even if other members are still stopped.
+   *
+   * If this node's disk refuses such a fact, another member publishes it, or this node does at its next start.
    */
   start(): void {
     const { facts, clock, isDirect } = this;
-    // Publish the facts about completed upgrades, and ignore errors. If this node's disk refuses such a fact, another
-    // member publishes it, or this node does at its next start.
-    if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
-    // From the upgrade of a cluster of release 0.3 on, concurrent edits of a value expire together, and no longer each
-    // at its own time. The time of that upgrade is normally recorded when a data directory is migrated. A new node that
-    // joins members of 0.3 has nothing to migrate, so it records the time here.
-    const isOther = ({ instance }: { readonly instance: number }): boolean => instance !== facts.options.instance;
-    const isBeside03 = facts.entries(protocol3Key).some(isOther) && !facts.entries(protocol4Key).some(isOther);
-    if (isBeside03 && facts.entries(sharedExpiryKey).length === 0)
-      facts.publish(sharedExpiryKey, encodeTime(clock.wallMs()), () => (this.#sharedFromMs = undefined));
+    const isOld = ({ instance }: { readonly instance: number }): boolean =>
+      facts.gossip.get(instance, protocolKey(OLDEST_PROTOCOL)) === undefined;
+    const endKey = allProtocolKey(OLDEST_PROTOCOL);
+    if (facts.entries(endKey).length === 0 && facts.entries(addressKey).some(isOld))
+      facts.publish(endKey, YES, () => {});
     if (this.#earliestFirst.length > 0) return;
     const fact = encodeUpgraded({ atMs: clock.wallMs(), isDirect });
     facts.publish(allProtocol3Key, fact, () => (this.#upgrades = undefined));
@@ -91,16 +90,6 @@ export class Releases {
     if (this.#sharedFromMs !== undefined) return this.#sharedFromMs;
     const times = this.facts.entries(sharedExpiryKey).map(({ value }) => decodeUpgraded(value).atMs);
     return (this.#sharedFromMs = times.length === 0 ? 0 : Math.min(...times));
-  }
-
-  /**
-   * Whether the upgrade from release 0.2 is so recent that a client may still retry a write whose first attempt reached
-   * a member of 0.2.
-   */
-  get isUpgrading(): boolean {
-    const upgrades = this.#earliestFirst;
-    const last = upgrades.at(-1);
-    return last === undefined || (upgrades[0]?.atMs !== 0 && this.clock.wallMs() < last.atMs + limits.receiptLifeMs);
   }
 
   /**
@@ -147,17 +136,6 @@ export class Releases {
       fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;
     if (time === undefined) return known;
     return withMember(known, `"release02":{"certainFrom":${time.certainFrom},"until":${time.until}}`);
-  }
-
-  /**
-   * The highest protocol version that the member is known to support. Until its facts arrive, this is 3, the oldest
-   * version that can be in the cluster.
-   */
-  protocolOf(name: string): number {
-    const instance = this.memberTable.instanceOf(name);
-    const has = (key: string): boolean => instance !== undefined && this.facts.gossip.get(instance, key) !== undefined;
-    if (has(protocol6Key)) return 6;
-    return has(protocol5Key) ? 5 : has(protocol4Key) ? 4 : 3;
   }
 
   get #earliestFirst(): readonly Upgraded[] {

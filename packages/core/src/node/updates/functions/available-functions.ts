@@ -8,7 +8,7 @@ import { isRegister } from "../../../base/key-id.js";
 import type { VersionsFunction } from "../../../merging/write/versions-function.js";
 import type { FunctionReply, RunFunction } from "../../../wire/function-messages.js";
 import type { OperationTag } from "../../../wire/messages.js";
-import { operationIdOf } from "../../../wire/operation-tag.js";
+import { operationIdOf } from "../../api/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import type { VersionsOperation } from "../../api/functions.js";
 import type { Request } from "../../api/request.js";

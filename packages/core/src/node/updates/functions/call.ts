@@ -6,6 +6,7 @@ import type { FunctionInput, Made, ReadNeed } from "../../../merging/write/versi
 import type { CausalContext } from "../../../versions/context.js";
 import type { FunctionReply } from "../../../wire/function-messages.js";
 import type { OperationTag, PutDone } from "../../../wire/messages.js";
+import type { DocumentWrite } from "../../../wire/put-messages.js";
 import type { Request } from "../../api/request.js";
 
 export interface Call {
@@ -28,7 +29,7 @@ export interface Call {
    * Set if the call is based on a client's read: the context of that read, and the state that it returned, if the
    * client has sent that along.
    */
-  readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
+  readonly seen?: { readonly context: CausalContext; readonly body: DocumentWrite["read"] } | undefined;
   /**
    * A client may send a write on top of its own earlier write before it has the response to that one. This is then the
    * earlier write's operation id. The call runs only once the earlier write is stored. It uses the causal context from
@@ -41,11 +42,6 @@ export interface Call {
    * time (permits.ts).
    */
   readonly action?: DocumentAction;
-  /**
-   * Whether this is an update of a document whose client has not read the key first, but starts from the value that an
-   * earlier request returned to it. Only clients of release 0.3 do that (remembered.ts).
-   */
-  readonly isRemembered?: boolean;
   /**
    * Set for an update over HTTP, whose caller cannot say whether an earlier attempt may have taken effect. This node
    * finds that out from the other owners.
@@ -71,8 +67,7 @@ export interface Call {
 }
 
 /** The function's result, and the key's state after the call. */
-export interface Applied
-  extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs" | "declined"> {
+export interface Applied extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs"> {
   readonly body: Uint8Array | undefined;
   /**
    * A causal context that covers only this call's own write, and the versions that it replaced. The field `context` can

@@ -10,7 +10,7 @@
 import { equalBytes, low32, type TextCodec } from "../../../base/bytes.js";
 import { isOffloaded } from "../../../base/computation.js";
 import { ok } from "../../../base/failure.js";
-import { nestingProblem } from "../../../base/json-text.js";
+import { nestingProblem, mayRound } from "../../../base/json-text.js";
 import type { KeyId } from "../../../base/key-id.js";
 import type { DocumentEdit } from "../../../merging/write/document-edits.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
@@ -22,8 +22,9 @@ import { RulesAt } from "../../../merging/values/rules.js";
 import { contentOf } from "../../../merging/record/contents.js";
 import { bodyIn, digestIn } from "../../../replication/record.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
-import { receiptOf } from "../../../wire/operation-tag.js";
+import { receiptOf } from "../../api/operation-tag.js";
 import type { Reply } from "../../api/api.js";
+import { writeIdOf } from "../../writes/write-ids.js";
 import type { FunctionParts } from "../collaborators.js";
 import type { DocumentPlan, VersionPlan } from "../../plans/plans.js";
 import type { Writes } from "../../writes/put.js";
@@ -32,6 +33,8 @@ import type { Show } from "./documents.js";
 import type { Permits } from "./permits.js";
 import type { Rounds } from "./rounds.js";
 import type { Settling } from "./settling.js";
+import { demandsOf } from "../../plans/demands.js";
+import { checkValue } from "../../../merging/write/value-check.js";
 
 /**
  * What this node remembers of the read with which a client began an update of a document, so that the update's write
@@ -175,9 +178,23 @@ export class ConditionalUpdates {
     const receipt = operation && receiptOf(primitives, operation);
     if (receipt !== undefined && hasReceipt(siblings, receipt)) return undefined;
     const start = startIn(edit.start, text);
-    const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
+    const options = {
+      text,
+      keyedHash,
+      mergeText,
+      changes: mode === "lww" ? "off" : setting,
+      receipt,
+      writeId: writeIdOf(this.node, receipt),
+      start,
+      intent: "compute",
+    } as const;
     const changes = recordChanges(versions, edit, rules, options);
     if (!isJson(edit, changes !== undefined, text)) return undefined;
+    const bucket = buckets.configOf(key.id);
+    const isPlain =
+      bucket.schema === undefined && bucket.merge === undefined && !mayRound(text.decode(value, 0, value.length));
+    if (!isPlain && !checkValue({ value, contentType: "application/json" }, demandsOf(bucket), primitives).ok)
+      return undefined;
     // Of two versions with the same `operation` id, readers see only one. Counters detect a repeated increment in
     // another way: each version's change record has receipts of its increments, and the merge counts each receipt once.
     // For that, the merge must be given all versions, with none hidden. So in a bucket with the merge rule `sum`, the

@@ -8,8 +8,8 @@ import type { KeyId } from "../../../base/key-id.js";
 import { EDIT_DOCUMENT, type DocumentEdit } from "../../../merging/write/document-edits.js";
 import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
-import { isReadOnRequest } from "../../../wire/put-messages.js";
-import { receiptOf } from "../../../wire/operation-tag.js";
+import { READ_ON_REQUEST } from "../../../wire/put-messages.js";
+import { receiptOf } from "../../api/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../../plans/patch-check.js";
 import type { DocumentPlan } from "../../plans/plans.js";
@@ -44,7 +44,7 @@ export function startDocument(
   reply: Reply<PutDone>,
 ): void {
   const { primitives, buckets, clock } = rounds.node;
-  const { edit, patch, operation, read, follows, r, w, sloppy, isRemembered } = plan;
+  const { edit, patch, operation, read, follows, r, w, sloppy } = plan;
   const { action } = edit;
   const { id } = request.key;
   const bucket = buckets.configOf(id);
@@ -56,23 +56,19 @@ export function startDocument(
     operation,
     receipt: operation && receiptOf(primitives, operation),
     needs: "quorum",
-    // A write with W = 1 should succeed with a single reachable replica, so its read asks for only one too. The
-    // exception is an update from a client of release 0.3 that starts from a value which it remembers, without reading
-    // the key (`isRemembered`). Only this read can show that the remembered value is outdated, so it uses the bucket's
-    // R.
-    r: r ?? (copies === 1 && !isRemembered ? 1 : bucket.r),
+    // A write with W = 1 should succeed with a single reachable replica, so its read asks for only one too.
+    r: r ?? (copies === 1 ? 1 : bucket.r),
     w,
     sloppy,
     copies,
     seen: hasContext || action === "update" || follows ? { context, body: read } : undefined,
     follows,
     action,
-    isRemembered,
     judgesAttempt: plan.judgesAttempt,
     hasBase: edit.base !== undefined,
     resultBytesMax: patch?.resultBytesMax,
     checksSize: true,
-    isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
+    isUnprovenFine: (action === "update" && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
   };
   let waits = 0;
   const done: WriteDone<Applied> = (outcome) => {
@@ -81,8 +77,8 @@ export function startDocument(
     if (!outcome.ok) return reply(outcome);
     const { value, needed, received, fallbacks } = outcome.value;
     const shown = show(request.key, value.body, outcome.value);
-    const after = isReadOnRequest(read) && !value.isRepeat ? withoutValue(rounds.node.states, shown, edit) : shown;
-    const { ownContext, siblings, declined } = value;
+    const after = read === READ_ON_REQUEST && !value.isRepeat ? withoutValue(rounds.node.states, shown, edit) : shown;
+    const { ownContext, siblings } = value;
     reply(
       ok({
         kind: "put-done",
@@ -90,7 +86,6 @@ export function startDocument(
         siblings,
         expiresAtMs: value.expiresAtMs,
         after,
-        declined,
         needed,
         received,
         fallbacks,

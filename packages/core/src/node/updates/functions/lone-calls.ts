@@ -13,12 +13,14 @@ import type { KeyState } from "../../../versions/key-state.js";
 import { PlainState } from "../../../versions/plain/plain-state.js";
 import type { FastWrite } from "../../fast-path/fast-writes.js";
 import type { Copy } from "../../replica/states.js";
+import { writeIdOf } from "../../writes/write-ids.js";
 import type { FunctionParts } from "../collaborators.js";
 import { kindRefusal } from "../../plans/kind-check.js";
 import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
 import { attemptOn, orderOf } from "./version-orders.js";
 import type { Settling } from "./settling.js";
+import { demandsOf } from "../../plans/demands.js";
 
 /**
  * The result of running a function, such as a patch, on the fast path. The key's record is not locked there, so the
@@ -91,7 +93,6 @@ export class LoneCalls {
       // report.
       siblings: plain === undefined ? 0 : 1,
       expiresAtMs: plain === undefined ? undefined : expiresAtMs,
-      declined: undefined,
     };
     return { write, digest: copy.digest, applied };
   }
@@ -101,13 +102,9 @@ export class LoneCalls {
    * that, the state must equal this node's own and have exactly one value, and the call must not be a retry. Otherwise
    * it returns undefined.
    */
-  #stateFor(
-    { request, operation, receipt, seen, isRemembered, judgesAttempt }: Call,
-    found: Copy,
-  ): KeyState | undefined {
+  #stateFor({ request, operation, receipt, seen, judgesAttempt }: Call, found: Copy): KeyState | undefined {
     const { buckets, membership, replica, states } = this.node;
-    if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true || isRemembered === true)
-      return undefined;
+    if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true) return undefined;
     // An update over HTTP that has an idempotency key must first be announced to the other owners, so that a retry at
     // one of them knows that this attempt has begun. Only the general path does that.
     if (judgesAttempt === true && operation !== undefined) return undefined;
@@ -145,9 +142,11 @@ export class LoneCalls {
       isPrepared: false,
       operation: operation && attemptOn(primitives, operation, vector),
       receipt,
+      writeId: writeIdOf(this.node, receipt),
       settled: undefined,
       nowMs,
       rules: merge,
+      demands: demandsOf(buckets.configOf(request.key.id)),
       changes: conflicts === "lww" ? "off" : changes,
       gone: undefined,
       valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),

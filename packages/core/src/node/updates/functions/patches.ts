@@ -2,7 +2,7 @@
 import { ok } from "../../../base/failure.js";
 import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/write/patching.js";
 import type { PutDone } from "../../../wire/messages.js";
-import { receiptOf } from "../../../wire/operation-tag.js";
+import { receiptOf } from "../../api/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../../plans/patch-check.js";
 import type { PatchPlan } from "../../plans/plans.js";

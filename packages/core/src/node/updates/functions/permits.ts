@@ -198,8 +198,8 @@ export class Permits {
    * own. So no write of a document here has to wait for that member later (I1402).
    */
   collectFrom(name: string): void {
-    const { self, identity, placements, releases, slowMembers } = this.node;
-    if (!this.#answers(name) || releases.protocolOf(name) < 4) return;
+    const { self, identity, placements, slowMembers } = this.node;
+    if (!this.#answers(name)) return;
     if (slowMembers.rankOf(self) >= slowMembers.rankOf(name)) return;
     let room = COLLECTED_AT_ONCE;
     for (let partition = 0; partition < identity.partitions && room > 0; partition++) {
@@ -292,14 +292,13 @@ export class Permits {
    * documents when all have come, or when the only ones missing are from members that do not respond.
    */
   #collect(desk: Desk): void {
-    const { self, placements, releases } = this.node;
+    const { self, placements } = this.node;
     const placement = placements.of(desk.partition);
     const missing = [...new Set([...placement.all, ...desk.given])].filter(
       (name) => name !== self && !desk.held.has(name),
     );
-    const askable = missing.filter((name) => desk.given.has(name) || releases.protocolOf(name) >= 4);
-    for (const name of askable) if (!desk.asked.has(name) && !desk.unreached.has(name)) this.#ask(desk, name);
-    if (askable.some((name) => desk.asked.has(name) && this.#answers(name))) return;
+    for (const name of missing) if (!desk.asked.has(name) && !desk.unreached.has(name)) this.#ask(desk, name);
+    if (missing.some((name) => desk.asked.has(name) && this.#answers(name))) return;
     desk.unreached.clear();
     if (missing.length === 0) {
       desk.wholeFor = placement;

@@ -39,6 +39,8 @@ interface Waiting extends Pending {
    * a worker run it.
    */
   isLong: boolean;
+  /** Whether a round of the call was given up after a stall. That happens once, so that a busy node still gets on. */
+  hasReadAgain: boolean;
   /** Set while a worker runs the call's function or its check: cancels that work. */
   stopWork: (() => void) | undefined;
 }
@@ -85,6 +87,7 @@ export class Rounds {
       result: undefined,
       isGivenUp: false,
       isLong: false,
+      hasReadAgain: false,
       stopWork: undefined,
     };
     this.#watchDeadline(waiting);
@@ -122,12 +125,20 @@ export class Rounds {
         }
         next();
       };
+      // A read from before a stall may lack what the other owners have written meanwhile (I1721).
+      const begunAtMs = this.node.clock.monotonicMs();
+      const mustReadAgain = (): boolean => {
+        if (entry === undefined || lead.hasReadAgain || !this.writes.node.attempts.mayBePassedOver(begunAtMs))
+          return false;
+        return (lead.hasReadAgain = true);
+      };
       this.#read(lead.call, round, (read, w) => {
         if (!read.ok) return end(read, false);
+        if (mustReadAgain()) return next();
         const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
         if (round.length === 1 && this.#writeAlone(order, lead, read.value, entry, end)) return;
         this.#gather(request, round, read.value, (gathered) =>
-          entry?.isCurrent() === false ? next() : this.#write(order, round, gathered, entry, end),
+          entry?.isCurrent() === false || mustReadAgain() ? next() : this.#write(order, round, gathered, entry, end),
         );
       });
     };

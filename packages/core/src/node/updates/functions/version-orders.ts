@@ -56,12 +56,7 @@ export function orderOf(
     value,
     contentType: value === undefined ? "" : contentType,
     writer,
-    operation: own && {
-      id: own.id,
-      check: own.check,
-      maybeRetry: false,
-      ...(isNamed && name.alias && { alias: name.alias }),
-    },
+    operation: own && { id: own.id, check: own.check, maybeRetry: false },
     receipt: isNamed ? undefined : name,
     passedOnMax,
     mode: bucket.conflicts,

@@ -20,12 +20,13 @@ import { EMPTY_STATE, valued, versionsOf, type KeyState } from "../../../version
 import { decodePast, encodePast, type PastOperation } from "../../../versions/past-operation.js";
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
-import { isReadOnRequest } from "../../../wire/put-messages.js";
+import { READ_ON_REQUEST, type DocumentWrite } from "../../../wire/put-messages.js";
 import type { Searched } from "../../receipts/dot-search.js";
 import { hadNoEffect, refusalIn } from "../../receipts/no-effect.js";
 import { recordOf, type Change, type Discarding, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../../plans/clock-check.js";
+import { writeIdOf } from "../../writes/write-ids.js";
 import type { FunctionParts } from "../collaborators.js";
 import { discardingOf, withMissed } from "../../writes/discarded-candidates.js";
 import { versionsRead } from "../../writes/version-metadata.js";
@@ -34,8 +35,8 @@ import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
 import { PASSED_ON_MAX } from "./confirmed-states.js";
 import { attemptOn, orderOf } from "./version-orders.js";
-import { judgeRemembered } from "./remembered.js";
 import type { Settled } from "./settling.js";
+import { demandsOf } from "../../plans/demands.js";
 
 /**
  * What this node has learned from the other owners before it applies a round: their merged state, and the receipts of
@@ -169,9 +170,9 @@ export class VersionsRound {
     const seen = own.value && this.#seen(own.value, versions);
     const hasValue = versions.some(({ deleted }) => !deleted);
     const lacksRead = seen?.versions === undefined || !hasValue;
-    if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
+    if (lacksRead && earlier.kind !== "done" && call.seen?.body === READ_ON_REQUEST) return READ_NEEDED;
     const body = ttl || hasValue ? undefined : call.seen?.body;
-    const read = body && this.node.states.receive(body)?.state;
+    const read = this.#stateIn(body);
     // If a document has expired since its writer read it, the edited value gets the same TTL as the versions that were
     // read. So the function that writes the document gets those versions, as `gone`. A writer over HTTP cannot send
     // them along with its write, but this node may still store them as expired values.
@@ -184,12 +185,15 @@ export class VersionsRound {
       isFromQuorum: this.gathered.isFromQuorum,
       attempt:
         earlier.kind === "done" && !refusalIn(earlier.receipt) ? "done" : this.#isRetry(call) ? "retry" : "first",
+      isSearchComplete: earlier.kind === "new",
       isPrepared,
       operation: operation && attemptOn(primitives, operation, state.vector),
       receipt,
+      writeId: writeIdOf(this.node, receipt),
       settled: this.#last === undefined ? this.gathered.settled?.writes : undefined,
       nowMs,
       rules: merge,
+      demands: demandsOf(buckets.configOf(this.key.id)),
       changes: conflicts === "lww" ? "off" : changes,
       gone: read ? valued(read) : expired?.filter(({ dot }) => seen?.context.vector.covers(dot)),
       valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
@@ -202,7 +206,7 @@ export class VersionsRound {
    *
    * That matters for an update of a document that has missed a concurrent write. It is normally refused, and its client
    * runs the change again on the newer value. If the earlier attempt took effect too, the change would be made twice.
-   * So a retry is not refused for that reason (I1590).
+   * So a retry is refused for that reason only if that cannot happen unseen (I1590, I1720).
    */
   #isRetry({ operation, judgesAttempt }: Call): boolean {
     if (operation?.maybeRetry !== true) return false;
@@ -220,8 +224,6 @@ export class VersionsRound {
     const asked = this.inputOf(pending, earlier);
     if (!asked.ok) return asked;
     const input = asked.value;
-    const declined = call.isRemembered === true && input.attempt !== "done" ? this.#declined(input) : undefined;
-    if (declined !== undefined) return declined;
     if (ahead !== undefined && !isSameWork(ahead.input, input)) return undefined;
     if (!this.#takes(call.function.weightOf(input), ahead)) return undefined;
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
@@ -234,16 +236,11 @@ export class VersionsRound {
     if (!made.ok) {
       // A refused call normally leaves a receipt, so that its retry is refused too.
       //
-      // An update of a document that was refused because of a concurrent write leaves none. A client that gets the
-      // refusal runs its change again, under a new operation id. So a retry under the old id means that the client
-      // never got the refusal, and cannot know whether the update was stored. Such a retry is applied, and merged with
-      // the concurrent write (I621).
-      //
-      // An HTTP caller differs, because it may not say whether its request is a retry. Such a request is refused like a
-      // first attempt, unless an owner knows that another attempt has begun, and the caller then runs the change again.
-      // That refusal does leave a receipt, because an earlier attempt may still be on its way, and must be refused as
-      // well.
-      const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
+      // The first attempt of an update that was refused because of a concurrent write leaves none, to save a flush. Its
+      // client runs the change again under a new operation id, so a retry under the old id means that the client never
+      // got the refusal. The refusal of a retry does leave a receipt, because an earlier attempt may still be on its
+      // way, and must be refused as well (I621).
+      const isFinal = call.action !== "update" || call.operation?.maybeRetry === true;
       if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
     }
@@ -261,8 +258,10 @@ export class VersionsRound {
     if (!isRepeat && written.value === undefined) this.#noteNoEffect(call);
     if (input.attempt === "retry" && !this.gathered.searched.isComplete) this.node.dotSearch.uncertainRetries++;
     if (call.action === "update" && !isRepeat) this.#noteUpdate(input);
-    const values = this.node.states.live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
     const { states } = this.node;
+    const live = states.live(this.#state, input.nowMs);
+    // An edit keeps its document's expiry, which may have passed by now. Without it, the result would seem permanent.
+    const lasting = live.length === 0 && written.value !== undefined ? valued(this.#state) : live;
     const context = written.value ?? states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state));
     const own = keepsContext ? input.seen?.context : isRepeat ? this.#contextOfRepeat(call) : undefined;
     return ok({
@@ -271,9 +270,8 @@ export class VersionsRound {
       context,
       ownContext: own === undefined ? context : states.sealContext(this.key, own),
       body: this.#change?.body,
-      siblings: values.length,
-      expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),
-      declined: undefined,
+      siblings: live.length,
+      expiresAtMs: lastExpiry(lasting.map(({ expiresAtMs }) => ({ expires: expiresAtMs }))),
     });
   }
 
@@ -284,34 +282,6 @@ export class VersionsRound {
   #noteUpdate({ versions, seen }: FunctionInput<unknown>): void {
     if (versions.some(({ dot }) => !seen?.context.vector.covers(dot))) this.node.mergedUpdates.count++;
     else if (this.#last !== undefined) this.updates.push(this.#last.dot);
-  }
-
-  /**
-   * Decides whether to apply an update from a client of release 0.3 that has not read the key first. Such a client
-   * starts from a version that an earlier request returned to it, which may be outdated (remembered.ts). Returns the
-   * response that tells the client why the update was not applied, or undefined if it may be applied.
-   */
-  #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
-    const { identity } = this.writes.node;
-    const mark = this.#change?.lifetime;
-    const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
-    const declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
-    if (declined === undefined) return undefined;
-    // A retry that is declined as `stale` makes its client run the change again, so the update's first attempt must
-    // never take effect. But that attempt may still arrive, and read from owners that have only the outdated version
-    // from which the client started. So store and replicate the key's current state, which has replaced that version.
-    // The first attempt's read then finds it, and that attempt is declined too.
-    this.#mustStore ||= input.attempt === "retry" && declined === "stale";
-    return ok({
-      result: NOTHING,
-      isRepeat: false,
-      context: NOTHING,
-      ownContext: NOTHING,
-      body: this.#change?.body,
-      siblings: this.node.states.live(this.#state, input.nowMs).length,
-      expiresAtMs: undefined,
-      declined,
-    });
   }
 
   /**
@@ -336,12 +306,17 @@ export class VersionsRound {
     if (discarding !== undefined) (this.#discardings ??= []).push(discarding);
   }
 
+  /** Decodes the state that a writer has read, if the writer has sent it along. */
+  #stateIn(read: DocumentWrite["read"]): KeyState | undefined {
+    return read === undefined || read === READ_ON_REQUEST ? undefined : this.node.states.receive(read)?.state;
+  }
+
   #seen({ context, body }: NonNullable<Call["seen"]>, standing: readonly Sibling[]): Seen {
     const { vector } = context;
     const known = (versions: Seen["versions"], sent?: Seen["sent"]): Seen => ({ context, versions, sent });
     if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return known(standing);
     if (vector.isEmpty) return known([]);
-    const state = body && this.node.states.receive(body)?.state;
+    const state = this.#stateIn(body);
     const sent = state && withReleases(versionsOf(state), this.node.releases.timeOfRelease02);
     if (state?.vector.equals(vector) === true) return known(sent);
     const held = [this.#state, this.#firstState, ...(state ? [state] : [])];

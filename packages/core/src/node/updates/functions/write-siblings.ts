@@ -40,10 +40,7 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
   weightOf: ({ argument: { versions } }) =>
     Math.max(1, versions.length / 4) *
     versions.reduce((bytes, { value, history }) => bytes + (value && history ? value.length + history.length : 0), 0),
-  run(
-    { argument: { versions, keepsOthers, expected }, versions: standing, vector, attempt, operation, changes },
-    hashing,
-  ) {
+  run({ argument: { versions, keepsOthers, expected }, versions: standing, vector, attempt, operation }, hashing) {
     if (attempt === "done") return ok({ versions: [] });
     const problem = versions.map(problemOf).find((each) => each !== undefined);
     if (problem !== undefined) return fail("bad-parameter", problem);
@@ -56,7 +53,7 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     const values = versions.flatMap(({ value, contentType = "", history }) =>
       value ? { value, contentType, history } : [],
     );
-    const copies = copiesOf(values, { vector, keepsOthers, changes }, hashing);
+    const copies = copiesOf(values, { vector, keepsOthers }, hashing);
     return ok({
       versions: versions.map((version, at) => {
         const { history: _, ...each } = version;

@@ -1,9 +1,9 @@
 /**
  * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names what the client has from an
  * earlier backup, which is left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
- * together, and `/v1/backup/pauses` does so for commands and members of 0.2.0.
+ * together.
  */
-import { limits, ok, type CutView } from "@kvorum/core";
+import type { CutView } from "@kvorum/core";
 import { readBody } from "../../../network/http/body.js";
 import type { Exchange } from "../exchange.js";
 import { readDocument, USUAL_EXTENT } from "../json-body.js";
@@ -26,8 +26,6 @@ export const backupRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/backup", needs: "backup", operation: undefined, handle: whole },
   { method: "POST", path: "/v1/backup", needs: "backup", operation: undefined, handle: changed },
   { method: "POST", path: "/v1/backup/cuts", needs: "backup", operation: undefined, handle: takeCut },
-  { method: "PUT", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: pause },
-  { method: "DELETE", path: "/v1/backup/pauses/:name", needs: "backup", operation: undefined, handle: resume },
 ];
 
 const NAME = /^[\w-]{16,64}$/;
@@ -39,29 +37,6 @@ function takeCut(exchange: Exchange, target: Target): void {
     (reply) => exchange.api.node.cuts.take(reply),
     (cut) => exchange.json(200, cut),
   );
-}
-
-function pause(exchange: Exchange, target: Target): void {
-  const name = pauseNameOf(target);
-  exchange.ask<void>(
-    (reply) => exchange.api.node.backupPauses.begin(name, () => reply(ok(undefined))),
-    () => exchange.send(204, {}, undefined),
-  );
-}
-
-function resume(exchange: Exchange, target: Target): void {
-  if (exchange.api.node.backupPauses.end(pauseNameOf(target))) return exchange.send(204, {}, undefined);
-  throw new ProblemError(
-    "not-found",
-    `no pause has this name; a pause ends automatically after ${limits.backupPauseMs} ms`,
-  );
-}
-
-function pauseNameOf({ path, query }: Target): string {
-  parseQuery(query, []);
-  const name = path.at(-1) as string;
-  if (!NAME.test(name)) throw new ProblemError("bad-parameter", `the name of a pause is ${NAME_RULE}`);
-  return name;
 }
 
 function whole(exchange: Exchange, target: Target): void {

@@ -24,7 +24,7 @@ export interface HeldPiece {
 export interface Held {
   /** The ids of closed files. */
   readonly have: readonly string[];
-  /** Of the other files. Commands and members of 0.3.0 know no pieces. */
+  /** Of the other files. */
   readonly pieces?: readonly HeldPiece[] | undefined;
 }
 

@@ -1,5 +1,5 @@
 /** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
-import { entityTag, operationProblem, READ_WORK, refusalOf, refusalText, workOfPut } from "@kvorum/core";
+import { entityTag, isRegister, operationProblem, READ_WORK, refusalOf, refusalText, workOfPut } from "@kvorum/core";
 import type { Failure, Got, Outcome, PutDone, Work } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type RequestReads } from "../../../network/http/reading.js";
@@ -10,7 +10,7 @@ import { checkDocument } from "../json-body.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { documentPut, questionsAfter, refuseSave } from "../keys/document-writes.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
-import { reading, writing, type NodeCall, type Write, type Written } from "../keys/key-calls.js";
+import { problemOfWrite, reading, writing, type NodeCall, type Write, type Written } from "../keys/key-calls.js";
 import { ItemMerges } from "../keys/merged-reads.js";
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
@@ -162,7 +162,9 @@ export class Batch {
     const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
     // No key that a client sends has a line break.
     const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
-    const headers = { context: contextOf(fields.context ?? undefined, limits), idempotencyKey, attempt, writer };
+    // A null context says that the read found nothing. In a consistent bucket, every read has that.
+    const context = fields.context === null && !isRegister(id) ? "" : (fields.context ?? undefined);
+    const headers = { ...contextOf(context, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);
     const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
     const write = { bucket: fields.bucket, id, headers, conditions, quorum: this.quorum };
@@ -179,7 +181,8 @@ export class Batch {
       const outcome = await this.#ask(workOfPut(what), (quorum) =>
         writing(this.exchange, { bucket: fields.bucket, id, headers, conditions, quorum }, what),
       );
-      if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
+      if (!outcome.ok)
+        return problemDocument(problemOfWrite(write, withWeakTagNamed(outcome.failure, ifMatch)), "POST");
       return written(outcome.value, put && (await questionsAfter(this.exchange.api, fields.bucket, outcome.value)));
     };
   }

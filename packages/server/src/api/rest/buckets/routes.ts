@@ -2,7 +2,7 @@
 import {
   defaultBucketSettings,
   isTableBucket,
-  mergeRulesProblem,
+  bucketChangeProblem,
   type BucketChange,
   type BucketConfig,
   type BucketCount,
@@ -16,6 +16,7 @@ import { readBody } from "../../../network/http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument, readDocument } from "../json-body.js";
+import { createsBucket } from "../keys/conditions.js";
 import { order, SMALL } from "../keys/key-work.js";
 import { secondsOf } from "../lifetimes.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
@@ -77,7 +78,8 @@ function get(exchange: Exchange, target: Target): void {
 }
 
 function put(exchange: Exchange, target: Target): void {
-  set(exchange, target, (body, n) => changeOf(readDocument(bucketChange, body, EXAMPLE), n));
+  const condition = createsBucket(exchange.operation, exchange.request) && { ifAbsent: true };
+  set(exchange, target, (body, n) => ({ ...changeOf(readDocument(bucketChange, body, EXAMPLE), n), ...condition }));
 }
 
 function patch(exchange: Exchange, target: Target): void {
@@ -126,8 +128,8 @@ function empty(exchange: Exchange, target: Target): void {
 }
 
 function changeOf(given: z.infer<typeof bucketChange>, n: number): BucketChange {
-  const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered, n: wanted } = given;
-  const problem = mergeRulesProblem(merge ?? {});
+  const { r, w, conflicts, ttl, merge, changes, indexes, schema, consistency, ordered, n: wanted } = given;
+  const problem = bucketChangeProblem({ merge, schema } as BucketChange);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   if (wanted !== undefined && wanted !== n) {
     throw new ProblemError(
@@ -143,6 +145,7 @@ function changeOf(given: z.infer<typeof bucketChange>, n: number): BucketChange 
     ...(merge !== undefined && { merge }),
     ...(changes !== undefined && { changes }),
     ...(indexes !== undefined && { indexes }),
+    ...(schema !== undefined && { schema }),
     ...(consistency !== undefined && { consistency }),
     ...(ordered !== undefined && { ordered }),
   };

@@ -1,5 +1,5 @@
 /** The JSON documents about buckets: their settings, and lists of buckets and keys. */
-import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS } from "@kvorum/core";
+import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS, type EverySetting } from "@kvorum/core";
 import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
 import { z } from "zod";
 import { LIFETIME } from "../../../config/duration.js";
@@ -31,6 +31,10 @@ const merge = z.record(z.string(), mergeRule).meta({
     "Paths are JSON Pointers; * matches every element or member",
 });
 
+const schema = z.record(z.string(), z.unknown(), "expected a JSON Schema, which is an object").meta({
+  description: "The JSON Schema that the nodes enforce on every write. A change replaces it as a whole",
+});
+
 const settings = z.strictObject({
   n: count.meta({ description: "The number of replicas of each key, fixed when the cluster was created" }),
   consistency: z.enum(consistencies).meta({
@@ -53,11 +57,12 @@ const settings = z.strictObject({
     .meta({ description: "The default TTL in seconds, which a PUT can override. If omitted, values never expire" }),
   merge: merge.optional(),
   indexes: indexSettings.optional(),
+  schema: schema.optional(),
   changes: z
     .enum(changesSettings)
     .optional()
     .meta({ description: `What a version keeps of the values that it replaced; left out: ${changesSettings[0]}` }),
-}) satisfies z.ZodType<BucketConfig>;
+} satisfies EverySetting & { n: unknown }) satisfies z.ZodType<BucketConfig>;
 
 export const bucketConfig = settings.extend({
   table: z
@@ -78,6 +83,7 @@ export const bucketChange = settings
     ),
     merge: merge.nullable(),
     indexes: indexSettings.nullable(),
+    schema: schema.nullable(),
   })
   .partial()
   .meta({
@@ -97,6 +103,7 @@ export const bucketPatch = z
     conflicts: shape.conflicts.nullable(),
     ttl: shape.ttl,
     changes: shape.changes.nullable(),
+    schema: shape.schema,
     merge: z.record(z.string(), z.union([z.string(), z.looseObject({}), z.null()])).nullable(),
     indexes: z.record(z.string(), indexPatch.nullable()).nullable(),
   })
@@ -131,11 +138,17 @@ export const bucketList = z.object({
   ),
 });
 
+export const countPage = z.strictObject({ count: z.int().nonnegative(), cursor });
+
 export const keyPage = z.object({
   keys: z.array(z.string()),
   sorts: z
     .array(z.string())
     .optional()
     .meta({ description: "With items=true, in an ordered bucket: the sort key of each entry in keys" }),
+  sizes: z
+    .array(z.int())
+    .optional()
+    .meta({ description: "With sizes=true: the bytes that one replica stores of each" }),
   cursor,
 }) satisfies z.ZodType<KeyPage>;

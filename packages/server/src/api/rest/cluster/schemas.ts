@@ -237,8 +237,8 @@ export const jobs = z.object({
   members: z.array(
     z.object({
       node: name,
-      state: z.enum(["reported", "unreachable", "unsupported"]).meta({
-        description: "`unsupported`: the member runs a release before 0.4. Unless it is `reported`, `jobs` is empty",
+      state: z.enum(["reported", "unreachable"]).meta({
+        description: "Unless it is `reported`, `jobs` is empty",
       }),
       jobs: z.array(job),
     }),

@@ -63,13 +63,18 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
 
 export function resolvedDocument({ resolution, context, ...counts }: Resolved): Json {
   return {
-    resolution: resolutionDocument({ ...resolution, undoable: true }),
+    resolution: resolutionDocument({ ...resolution, undoable: !resolution.wasConcurrent }),
     context: contextText(context),
     ...counts,
   };
 }
 
-export function resolutionDocument({ pages: _pages, laterRule, ...line }: HistoryLine): Json {
+export function resolutionDocument({
+  pages: _pages,
+  wasConcurrent: _concurrent,
+  laterRule,
+  ...line
+}: HistoryLine): Json {
   return { ...line, rule: laterRule ?? line.rule };
 }
 

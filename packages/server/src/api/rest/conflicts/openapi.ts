@@ -174,7 +174,12 @@ function order(
     requestBody: { required: true, content: jsonContent(takes) },
     responses: {
       "200": gives,
-      ...problems(...write, "too-large", ...(isUndo ? (["not-found", "changed-since"] as const) : []), ...refusals),
+      ...problems(
+        ...write,
+        "too-large",
+        ...(isUndo ? (["not-found", "changed-since"] as const) : (["context-used"] as const)),
+        ...refusals,
+      ),
     },
   };
 }

@@ -1,6 +1,6 @@
 /** `PUT /v1/conflicts/:bucket/:key`: stores the versions of an export as siblings again, in one write (I605). */
 import { randomUUID } from "node:crypto";
-import { limits, withHistories, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
+import { checkPut, limits, withHistories, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
 import { expiring } from "../../../conflicts/decision-writes.js";
 import type { Exchange } from "../exchange.js";
 import { order } from "../keys/key-work.js";
@@ -11,6 +11,7 @@ import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
 import { checkValueBytes } from "../user-share.js";
 import { siblingsOrder } from "./schemas.js";
+import { NodeFailure } from "../../../base/node-failure.js";
 
 const NOT_TAKEN = ["kvorum-context", "kvorum-ttl", "kvorum-expires", "if-match", "if-none-match"];
 
@@ -28,22 +29,34 @@ export function putSiblings(exchange: Exchange, target: Target): void {
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
   // One value, the histories of two, and the most that any setting allows beside them, in base64.
   const bytesMax = Math.ceil(1.5 * (3 * api.limits.valueBytesMax + limits.valueBytesCeiling));
-  order(exchange, target, siblingsOrder, bytesMax, async (keys, { siblings, replace = false }, writer) => {
-    if (keys.keepsLastWrite(name.bucket))
-      throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
-    const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
-      // An export has each type as it was stored, also one that no header could carry.
-      const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
-      checkValueBytes(exchange, value);
-      const history = text === undefined ? undefined : Buffer.from(text, "base64");
-      return { value, contentType: contentType ?? guessed, history, ...expiring(expires), writer };
-    });
-    const write = { versions, keepsOthers: !replace };
-    const operation = `${caller.name}\n${key ?? randomUUID()}`;
-    await keys.writeSiblings(name, write, { operation, check: checkOf(api.primitives, write), isRetry });
-    const isIgnored = versions.some(({ history }) => history) && withHistories(versions, api.primitives) === undefined;
-    return { stored: versions.length, ...(isIgnored && { historyIgnored: true }) };
-  });
+  order(
+    exchange,
+    target,
+    siblingsOrder,
+    bytesMax,
+    async (keys, { siblings, replace = false, restore = false }, writer) => {
+      if (keys.keepsLastWrite(name.bucket))
+        throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
+      const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
+        // An export has each type as it was stored, also one that no header could carry.
+        const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
+        checkValueBytes(exchange, value);
+        const history = text === undefined ? undefined : Buffer.from(text, "base64");
+        const written = { value, contentType: contentType ?? guessed };
+        if (!(restore && caller.may("configure", name.bucket))) {
+          const checked = checkPut(api.primitives, api.node.bucketConfig(name.bucket), written);
+          if (!checked.ok) throw new NodeFailure(checked.failure);
+        }
+        return { ...written, history, ...expiring(expires), writer };
+      });
+      const write = { versions, keepsOthers: !replace };
+      const operation = `${caller.name}\n${key ?? randomUUID()}`;
+      await keys.writeSiblings(name, write, { operation, check: checkOf(api.primitives, write), isRetry });
+      const isIgnored =
+        versions.some(({ history }) => history) && withHistories(versions, api.primitives) === undefined;
+      return { stored: versions.length, ...(isIgnored && { historyIgnored: true }) };
+    },
+  );
 }
 
 /** Never 0, which would match every other write with the same idempotency key. */

@@ -34,6 +34,8 @@ import { putSiblings } from "./put-siblings.js";
 import type { Reach, Route } from "../routes.js";
 import { decodeSegment, parameterOf, parseQuery, type Query, type Target } from "../target.js";
 import { checkValueBytes } from "../user-share.js";
+import { namedContext, splitContext } from "../keys/named-reads.js";
+import { readKinds } from "@kvorum/client/internal";
 
 const KEY = "/v1/conflicts/:bucket/:key";
 
@@ -131,10 +133,14 @@ function show(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(api, target);
   const query = parseQuery(target.query, ["reading", "sort", "timeout"]);
   const keys = keysOf(exchange, timeoutOf(exchange, query));
-  work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => ({
-    ...documents.conflictDocument(api.primitives, withTable(keys, name), shown),
-    mayConfigure: exchange.caller.may("configure", name.bucket),
-  }));
+  work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => {
+    const kind = shown.story.versions.some(({ deleted }) => !deleted) ? readKinds.value : readKinds.nothing;
+    const context = namedContext(api, shown.context, kind);
+    return {
+      ...documents.conflictDocument(api.primitives, withTable(keys, name), { ...shown, context }),
+      mayConfigure: exchange.caller.may("configure", name.bucket),
+    };
+  });
 }
 
 function decide(exchange: Exchange, target: Target): void {
@@ -146,8 +152,13 @@ function decide(exchange: Exchange, target: Target): void {
     const { context, how = "", document: isDocument } = asked;
     if (asked.value !== undefined) checkValueBytes(exchange, Buffer.from(asked.value, asked.encoding));
     const state = asked.state === undefined ? undefined : Buffer.from(asked.state, "base64");
-    const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
-    return documents.resolvedDocument(await resolve(keys, name, { ...decision, state, isDocument }));
+    const { readName, token } = splitContext(Buffer.from(context ?? "", "base64url"));
+    const decision = { context: token, result: resultOf(asked), how, by, state, isDocument };
+    const resolved = await (isDocument && readName !== undefined
+      ? exchange.api.saves.run(keys, name, decision, { readName, caller: exchange.caller.name })
+      : resolve(keys, name, decision));
+    const next = isDocument ? namedContext(exchange.api, resolved.context, readKinds.value) : resolved.context;
+    return documents.resolvedDocument({ ...resolved, context: next });
   });
 }
 

@@ -7,6 +7,7 @@ import type { batchDocuments } from "../batches/schemas.js";
 import type { tableDocuments } from "../tables/schemas.js";
 import { envelope } from "../keys/schemas.js";
 import type { linkDocuments } from "../links/schemas.js";
+import type { subscriptionDocuments } from "../subscriptions/schemas.js";
 import type { SchemaName } from "../openapi/schemas.js";
 import type { overviewDocuments } from "../console/overview-schemas.js";
 import type { transactionDocuments } from "../transactions/schemas.js";
@@ -90,7 +91,9 @@ const resolution = z.object({
   count: count.meta({ description: "Keys that were resolved" }),
   undone: z.object({ at: timestamp, by: z.string().nullable() }).nullable(),
   undoable: z.boolean().meta({
-    description: "True if it has not been undone, is not too old, and no later resolution of the key is listed",
+    description:
+      "True if it has not been undone, is not too old, was not concurrent with another write, and no later " +
+      "resolution of the key is listed",
   }),
 });
 
@@ -296,6 +299,7 @@ const givenVersion = z.strictObject({
 
 export const siblingsOrder = z.strictObject({
   siblings: z.array(givenVersion).min(1).meta({ description: "The oldest first" }),
+  restore: z.boolean().optional().meta({ description: "As the parameter `restore` of a PUT" }),
   replace: z.boolean().optional().meta({ description: "They replace what a quorum has now, which otherwise stays" }),
 });
 
@@ -406,6 +410,7 @@ export type DocumentName =
   | keyof typeof overviewDocuments
   | keyof typeof tokenDocuments
   | keyof typeof linkDocuments
+  | keyof typeof subscriptionDocuments
   | keyof typeof batchDocuments
   | keyof typeof tableDocuments
   | keyof typeof transactionDocuments

@@ -1,6 +1,6 @@
 /** The operations on indexes, as OpenAPI describes them. */
 import * as parameters from "../openapi/parameters.js";
-import { json, problems, read, type OperationDescription } from "../openapi/responses.js";
+import { json, oneOf, problems, read, type OperationDescription } from "../openapi/responses.js";
 
 const { query } = parameters;
 const text = { type: "string" } as const;
@@ -49,12 +49,17 @@ export const indexOperations: readonly OperationDescription[] = [
       query("reverse", "Return the results in descending order", { type: "boolean", default: false }),
       parameters.limit,
       parameters.cursor,
+      parameters.cursors,
+      parameters.count,
       parameters.siblingsOfItems,
       parameters.r,
       parameters.timeout,
     ],
     responses: {
-      "200": json("EntryPage", "A page of documents; the last page has no cursor"),
+      "200": {
+        description: "A page of documents, or their count; the last page has no cursor",
+        content: oneOf("EntryPage", "Count"),
+      },
       ...problems(...read, "not-found"),
     },
   },

@@ -2,7 +2,7 @@
 import { keysToFind, rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
-import { answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "../keys/pages.js";
+import { answerCount, answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "../keys/pages.js";
 import { bucketOf, flag, mergedFormOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import { noKeys, type Reach, type Route } from "../routes.js";
@@ -44,7 +44,7 @@ function list(exchange: Exchange, target: Target): void {
 function find(exchange: Exchange, target: Target): void {
   const { api } = exchange;
   const bucket = bucketOf(target);
-  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "key", "equal", "start", "end", "reverse"]);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "key", "equal", "start", "end", "reverse", "count"]);
   const form = mergedFormOf(query);
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   // An empty parameter is one that a form has left out.
@@ -62,11 +62,20 @@ function find(exchange: Exchange, target: Target): void {
     digits: `[${query.get("equal") || "[]"},${query.get("start") || "null"},${query.get("end") || "null"}]`,
     reverse: reverseOf(query),
     r,
-    ...pageOf(api, query),
   } as FindQuery;
+  if (flag(query, "count", false))
+    return answerCount(exchange, { query, timeoutMs }, (each, ...rest) =>
+      api.node.find({ ...search, ...each }, ...rest),
+    );
+  const paged = { ...search, ...pageOf(api, query) };
   exchange.ask<FoundPage>(
-    (reply) => api.node.find(search, optionsOf(exchange, timeoutMs), reply),
-    (page) => answerPage(exchange, bucket, "entries", page, form),
+    (reply) => api.node.find(paged, optionsOf(exchange, timeoutMs), reply),
+    (page) =>
+      answerPage(exchange, bucket, "entries", page, {
+        form,
+        query,
+        cursorBehind: (_item, at) => page.items[at]?.cursor,
+      }),
   );
 }
 

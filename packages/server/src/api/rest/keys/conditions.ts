@@ -1,5 +1,5 @@
 /** The headers `If-Match` and `If-None-Match` (RFC 9110 §13). */
-import type { IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { PutCommand } from "@kvorum/core";
 import { ProblemError, type Problem } from "../problem.js";
 
@@ -23,6 +23,12 @@ export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: 
     ifMatch: match === undefined ? undefined : matchOf("If-Match", match),
     ifNoneMatch: noneMatch === undefined || noneMatch === "*" ? undefined : versionsOf("If-None-Match", noneMatch),
   };
+}
+
+/** Whether this is a PUT of a bucket's settings with `If-None-Match: *`, the only condition that is not about a key. */
+export function createsBucket(operation: string | undefined, { method, headers }: IncomingMessage): boolean {
+  const isCreation = headers["if-none-match"] === "*" && headers["if-match"] === undefined;
+  return operation === "set-bucket" && method === "PUT" && isCreation;
 }
 
 /** The status with which the conditions answer a read that has found a value; undefined if they hold. Without a value they do not count. */

@@ -1,14 +1,15 @@
 /** What `?siblings=document` makes of a PUT or a PATCH, and how it is answered (decision 84). */
 import type { OutgoingHttpHeaders } from "node:http";
-import { CURRENT_CONTEXT, documentBytesMax, encodeHttpEdit } from "@kvorum/core";
-import type { Failure, Got, KeyNames, PutDone } from "@kvorum/core";
+import { BASE_NEEDED, readKinds } from "@kvorum/client/internal";
+import { CURRENT_CONTEXT, documentBytesMax } from "@kvorum/core";
+import type { Got, KeyNames, PutDone } from "@kvorum/core";
 import { jsonPieces } from "../../../values/json-pieces.js";
 import { asked, NodeFailure } from "../../../base/node-failure.js";
 import type { RestContext, Exchange } from "../exchange.js";
-import { ProblemError } from "../problem.js";
+import { ProblemError, type Problem } from "../problem.js";
 import { answerWrite, causalHeaders, writtenHeaders } from "./answers.js";
 import { ENVELOPE_TYPE, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
-import { reading, writing, type Write, type Written } from "./key-calls.js";
+import { problemOfWrite, reading, writing, type Write, type Written } from "./key-calls.js";
 import { mergedEnvelope, mergedFields, type MergedRead } from "./merge-document.js";
 import { mergeOf, type Found } from "./merged-reads.js";
 import { isSaveType, SAVE_TYPE, saveIn } from "./save-body.js";
@@ -25,10 +26,10 @@ function documentTypeOf(contentType: string | undefined): string {
   return contentType === undefined || DEFAULT_TYPES.test(contentType) ? "application/json" : contentType;
 }
 
-/** The most bytes in the body of a document's PUT. A save has two values, and a little text around them. */
+/** The most bytes in the body of a document's PUT. A save has up to three values, and a little text around them. */
 export function putBytesMax({ limits }: RestContext, contentType: string | undefined): number {
   const most = documentBytesMax(limits.valueBytesMax);
-  return isSaveType(contentType) ? 2 * most + 1_024 : most;
+  return isSaveType(contentType) ? 3 * most + 1_024 : most;
 }
 
 /**
@@ -53,10 +54,18 @@ export function documentPut(
     const detail = "a save needs the context of the read that has returned its base, or that of the 404";
     throw new ProblemError("bad-parameter", detail);
   }
-  const attempt = rebase ? api.updateAttempts.of(headers.idempotencyKey, headers.attempt) : undefined;
+  if (!isSave && headers.readName?.[0] === readKinds.unstored) throw new ProblemError("bad-parameter", BASE_NEEDED);
+  const attempt = rebase ? api.updateAttempts.of(headers) : undefined;
   return (body) => {
-    const { base, value } = isSave ? saveIn(body) : { base: undefined, value: body };
-    const document = { action: rebase ? "update" : "put", r, read: encodeHttpEdit({ base, attempt }) } as const;
+    const { base, value, start } = isSave ? saveIn(body) : { base: undefined, value: body, start: undefined };
+    const document = {
+      action: rebase ? "update" : "put",
+      r,
+      base,
+      start,
+      attempt,
+      hasLost: Boolean(quorum.lostForMs),
+    } as const;
     return { value, contentType: isSave ? "application/json" : documentTypeOf(contentType), document };
   };
 }
@@ -73,9 +82,16 @@ export function submitDocument(exchange: Exchange, names: KeyNames, write: Write
   const answer = asked<PutDone>(writing(exchange, write, what)).then(
     (done) => answerDone(exchange, names, done, what),
     async (error: unknown) => {
-      if (!(error instanceof NodeFailure) || error.problem.code !== "condition-failed") throw error;
-      const quorum = { ...write.quorum, explain: false, timeoutMs: Math.max(1, deadlineAtMs - clock.monotonicMs()) };
-      await answerStale(exchange, names, error.problem, await asked(reading(exchange, write.id, quorum)));
+      if (!(error instanceof NodeFailure)) throw error;
+      const problem = problemOfWrite(write, error.problem);
+      if (problem.code !== "condition-failed") return exchange.fail(problem);
+      const quorum = {
+        ...write.quorum,
+        explain: false,
+        lostForMs: undefined,
+        timeoutMs: Math.max(1, deadlineAtMs - clock.monotonicMs()),
+      };
+      await answerStale(exchange, names, problem, await asked(reading(exchange, write.id, quorum)));
     },
   );
   exchange.awaits(answer, () => {});
@@ -103,8 +119,8 @@ async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { 
 
   const found = foundIn(api, names.bucket, done.after as Got);
   const { got, siblings } = found;
-  // The decision was to delete the document.
-  if (!asEnvelope && document?.action === "decide" && siblings.length === 0)
+  // The decision was to delete the document, or a touch has found none.
+  if (!asEnvelope && (document?.action === "decide" || document?.action === "touch") && siblings.length === 0)
     return answerWrite(exchange, { ...done, context: got.context }, 0);
   const merge = await mergeOf(api, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
   const shown = { ...done, context: got.context, value: merge?.bytes ?? siblings.at(-1)?.value ?? MISSING };
@@ -121,7 +137,7 @@ function notShown(error: unknown): MergedRead {
 }
 
 /** The refusal has all that the caller needs for its next attempt. */
-async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Failure, got: Got): Promise<void> {
+async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Problem, got: Got): Promise<void> {
   const merge = await mergeOf(exchange.api, foundIn(exchange.api, bucket, got), "document", "item");
   const headers: OutgoingHttpHeaders = { ...causalHeaders(got), "Kvorum-Questions": String(merge?.questions ?? 0) };
   exchange.fail({ ...failure, effect: "none", current: merge && mergedFields(merge) }, headers);

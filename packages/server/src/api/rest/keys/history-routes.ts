@@ -9,6 +9,7 @@ import { keysOf, order, SMALL, work } from "./key-work.js";
 import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
+import { splitContext } from "./named-reads.js";
 
 const KEY = "/v1/kv/:bucket/:key";
 
@@ -40,7 +41,7 @@ function pastDocument(version: PastVersion): object {
 function restore(exchange: Exchange, target: Target): void {
   const name = keyNamesOf(exchange.api, target);
   order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
-    const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
+    const context = shown === undefined ? undefined : splitContext(Buffer.from(shown ?? "", "base64url")).token;
     return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));
   });
 }

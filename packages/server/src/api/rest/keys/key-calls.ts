@@ -1,9 +1,13 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { httpEditIn, isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
+import { randomUUID } from "node:crypto";
+import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
+import { asPurging, isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
 import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
-import type { Exchange } from "../exchange.js";
+import type { Exchange, RestContext } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
+import type { Problem } from "../problem.js";
 import type { Conditions } from "./conditions.js";
+import { namedContext, namedRead } from "./named-reads.js";
 import { warnOfRules } from "./rule-warnings.js";
 import type { WriteHeaders } from "./write-headers.js";
 
@@ -18,7 +22,7 @@ export interface Write {
 
 export type Written = Pick<
   PutCommand,
-  "value" | "contentType" | "changes" | "patch" | "document" | "ttlSeconds" | "expiresAtMs"
+  "value" | "contentType" | "changes" | "patch" | "document" | "ttlSeconds" | "expiresAtMs" | "keepsValue"
 >;
 
 /** Gives the request to the node. */
@@ -26,7 +30,7 @@ export type NodeCall<T> = (reply: Reply<T>) => void;
 
 export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): NodeCall<Got> {
   const { node, metrics } = exchange.api;
-  const { r, sloppy, local, explain, timeoutMs } = quorum;
+  const { r, sloppy, local, explain, timeoutMs, lostForMs } = quorum;
   metrics.hotKeys.saw(id, false);
   const asked = node.request(id, {
     via: "http",
@@ -37,11 +41,12 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
     hangup: exchange.connection.hangup,
   });
   return (reply) =>
-    node.get(asked, { kind: "get", id, r, sloppy, local, hops: 0, explain }, (outcome) => {
+    node.get(asked, { kind: "get", id, r, sloppy, local, lostForMs, hops: 0, explain }, (outcome) => {
       // A write without a context would overwrite a document that another client has created since (I1130).
       // A local read is for operators, who learn from the missing context that this node has no trace of the key.
       const lacksContext = outcome.ok && outcome.value.context.length === 0 && !local && !isRegister(id);
-      reply(lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome);
+      const read = lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome;
+      reply(read.ok && quorum.siblings === "document" ? ok(namedRead(exchange.api, read.value)) : read);
     });
 }
 
@@ -56,10 +61,15 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
-  const { idempotencyKey, writer } = headers;
+  // A register has no history. Any other purge needs an idempotency key, because its mark travels with that.
+  const purge = isRegister(id) ? undefined : quorum.purge;
+  const { idempotencyKey = purge && randomUUID(), writer } = headers;
   // The owner judges the attempts of such an update.
-  const attempt = httpEditIn(what.document?.read)?.attempt === undefined ? headers.attempt : 1;
-  const context = headers.context === "nothing" ? node.contextOfNothing(id) : headers.context;
+  const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
+  const isSave = what.document?.action === "put";
+  const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;
+  const isCreation = isSave && readName?.[0] === readKinds.nothing;
+  const context = headers.context === "nothing" || isCreation ? node.contextOfNothing(id) : headers.context;
   const { w, sloppy, timeoutMs, explain } = quorum;
   const write: PutCommand = {
     kind: "put",
@@ -75,6 +85,8 @@ export function writing(
     changes: what.changes,
     patch: what.patch,
     document: what.document,
+    keepsValue: what.keepsValue,
+    isRestored: quorum.restore,
     writer,
     w,
     sloppy,
@@ -83,10 +95,14 @@ export function writing(
     operation: undefined,
   };
   const limited = withResultLimit(exchange.caller, write);
+  // A caller cannot know that its save is the first from that read, so its `Kvorum-Attempt` does not count.
   const named =
-    idempotencyKey === undefined
-      ? limited
-      : node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt);
+    idempotencyKey !== undefined
+      ? node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt)
+      : readName !== undefined
+        ? node.names.save(exchange.caller.name, limited, readName, isSave ? undefined : attempt)
+        : limited;
+  const command = purge && named.operation ? { ...named, operation: asPurging(named.operation, purge) } : named;
   const asked = node.request(id, {
     via: "http",
     timeoutMs,
@@ -95,10 +111,28 @@ export function writing(
     caller: exchange.caller.name,
   });
   return (reply) =>
-    node.put(asked, named, (outcome) => {
+    node.put(asked, command, (outcome) => {
       if (outcome.ok) warnOfRules(exchange, bucket, what, outcome.value);
+      if (outcome.ok)
+        return reply(quorum.siblings === "document" ? ok(namedWrite(exchange.api, write, outcome.value)) : outcome);
+      const { failure } = outcome;
       // A failed precondition is 412 in every kind of bucket (RFC 9110 §13.1.1).
-      const isMissing = ifMatch === "any" && !outcome.ok && outcome.failure.code === "not-found";
-      reply(isMissing ? { ok: false, failure: { ...outcome.failure, code: "condition-failed" } } : outcome);
+      const isMissing = ifMatch === "any" && failure.code === "not-found";
+      reply(isMissing ? { ok: false, failure: { ...failure, code: "condition-failed" } } : outcome);
     });
+}
+
+/**
+ * The problem for a document's write that has failed. If it has no idempotency key, the name of its read was taken for
+ * one. A reused name makes an update stale, so that its caller reads again.
+ */
+export function problemOfWrite({ headers, quorum }: Write, failure: Problem): Problem {
+  if (failure.code !== "idempotency-mismatch" || headers.idempotencyKey !== undefined) return failure;
+  return { ...failure, code: quorum.rebase ? "condition-failed" : "context-used", detail: CONTEXT_USED };
+}
+
+function namedWrite(api: RestContext, { value, context, document }: PutCommand, done: PutDone): PutDone {
+  const isUnstored = document?.action === "put" && Buffer.compare(done.context, context) === 0;
+  const kind = value === undefined ? readKinds.nothing : isUnstored ? readKinds.unstored : readKinds.value;
+  return { ...done, context: namedContext(api, done.context, kind), after: done.after && namedRead(api, done.after) };
 }

@@ -1,10 +1,18 @@
 /** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
-import { boundsProblem, keyProblem, notOrderedText } from "@kvorum/core";
-import type { ItemPage, KeyPage } from "@kvorum/core";
+import {
+  boundCursor,
+  boundsProblem,
+  cursorBehind,
+  cursorBehindEntry,
+  isRegister,
+  keyProblem,
+  notOrderedText,
+} from "@kvorum/core";
+import type { ItemPage, KeyPage, PageItem } from "@kvorum/core";
 import type { RestContext, Exchange } from "../exchange.js";
 import { order, SMALL } from "./key-work.js";
 import { previewOrder } from "../console/overview-schemas.js";
-import { answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "./pages.js";
+import { answerCount, answerPage, optionsOf, PAGE_PARAMETERS, reverseOf } from "./pages.js";
 import { mergedFormOf, type MergedForm } from "../parameters.js";
 import { bucketOf, checkedNames, durationOf, flag, keyNamesOf, pageOf, quorumsOf, timeoutOf } from "../parameters.js";
 import { previewsOf } from "./previews.js";
@@ -28,9 +36,10 @@ function listed({ query }: Target): Reach {
 function keys(exchange: Exchange, target: Target): void {
   const { api } = exchange;
   const bucket = bucketOf(target);
-  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "within", "values", "items"]);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "within", "values", "items", "sizes"]);
   const form = mergedFormOf(query);
   if (flag(query, "values", false)) return entries(exchange, bucket, query, form);
+  if (flag(query, "sizes", false)) return sizes(exchange, bucket, query);
   const isWanted = (): boolean => !exchange.request.socket.destroyed;
   const timeoutMs = timeoutOf(exchange, query);
   const withinMs = durationOf(query, "within", { least: 1, most: api.limits.requestTimeoutMaxMs, unless: timeoutMs });
@@ -53,15 +62,38 @@ function entries(exchange: Exchange, bucket: string, query: Query, form: MergedF
   exchange.needs("read", bucket, LIST_PATH, { prefix: query.get("prefix") ?? "" });
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   const page = { bucket, prefix: prefixOf(api, bucket, query), r, ...pageOf(api, query) };
+  const behind = ({ id, key, sort }: PageItem): string =>
+    boundCursor(
+      ["entries", bucket, page.prefix],
+      cursorBehindEntry(api.primitives, bucket, { key, sort }, isRegister(id)),
+    );
   exchange.ask<ItemPage>(
     (reply) => api.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => answerPage(exchange, bucket, "entries", listed, form),
+    (listed) => answerPage(exchange, bucket, "entries", listed, { form, query, cursorBehind: behind }),
+  );
+}
+
+/** Lists each key, or each item of an ordered bucket, with the size of its stored state. */
+function sizes(exchange: Exchange, bucket: string, query: Query): void {
+  const { api } = exchange;
+  exchange.needs("read", bucket, LIST_PATH, { prefix: query.get("prefix") ?? "" });
+  const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
+  const page = { bucket, prefix: prefixOf(api, bucket, query), r, ...pageOf(api, query) };
+  exchange.ask<ItemPage>(
+    (reply) => api.node.ranges.scan(page, optionsOf(exchange, timeoutMs), reply),
+    ({ items, cursor }) =>
+      exchange.json(200, {
+        keys: items.map(({ key }) => key),
+        sorts: items[0]?.sort === undefined ? undefined : items.map(({ sort }) => sort),
+        sizes: items.map(({ id, bytes }) => bytes - id.length),
+        cursor,
+      }),
   );
 }
 
 function range(exchange: Exchange, target: Target): void {
   const { api } = exchange;
-  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "start", "end", "reverse"]);
+  const query = parseQuery(target.query, [...PAGE_PARAMETERS, "start", "end", "reverse", "count"]);
   const form = mergedFormOf(query);
   const { bucket, key, sort } = keyNamesOf(api, target);
   if (sort === undefined) throw new UnconfirmedRefusal("bad-parameter", notOrderedText(bucket));
@@ -70,10 +102,20 @@ function range(exchange: Exchange, target: Target): void {
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
-  const page = { bucket, key, prefix, start, end, reverse: reverseOf(query), r, ...pageOf(api, query) };
+  const bounds = { bucket, key, prefix, start, end, reverse: reverseOf(query), r };
+  if (flag(query, "count", false))
+    return answerCount(exchange, { query, timeoutMs }, (each, ...rest) =>
+      api.node.ranges.range({ ...bounds, ...each }, ...rest),
+    );
+  const page = { ...bounds, ...pageOf(api, query) };
+  const behind = (item: PageItem): string =>
+    boundCursor(
+      ["range", bucket, key, prefix ?? "", page.reverse],
+      cursorBehind(Buffer.from(item.sort ?? ""), page.reverse),
+    );
   exchange.ask<ItemPage>(
     (reply) => api.node.ranges.range(page, optionsOf(exchange, timeoutMs), reply),
-    (listed) => answerPage(exchange, bucket, "items", listed, form),
+    (listed) => answerPage(exchange, bucket, "items", listed, { form, query, cursorBehind: behind }),
   );
 }
 

@@ -27,12 +27,13 @@ export function* pageJson(
   name: "items" | "entries",
   { items, cursor }: ItemPage,
   merged: readonly (Partial<MergedFields> | undefined)[] = [],
+  cursors: readonly (string | undefined)[] = [],
 ): Pieces {
   yield `{"${name}":[`;
   for (const [at, { key, sort, got }] of items.entries()) {
     const start = `${at === 0 ? "" : ","}{${name === "entries" ? field("key", key) : ""}`;
     const version = field("context", contextText(got.context)) + field("etag", got.version && entityTag(got.version));
-    yield `${start}${field("sort", sort)}${version}"siblings":[`;
+    yield `${start}${field("sort", sort)}${version}${field("cursor", cursors[at])}"siblings":[`;
     for (const [place, sibling] of siblingsOf(primitives, got).entries())
       yield (place === 0 ? "" : ",") + siblingJson(sibling);
     yield "]";

@@ -1,17 +1,25 @@
 /** What the routes share that return a page of items with their values: entries, ranges and finds. */
-import type { ItemPage, RequestOptions } from "@kvorum/core";
-import type { Exchange } from "../exchange.js";
-import { flag, type MergedForm } from "../parameters.js";
+import type { ItemPage, PageItem, Reply, RequestOptions } from "@kvorum/core";
+import type { Exchange, RestContext } from "../exchange.js";
+import { flag, wholeNumber, type MergedForm } from "../parameters.js";
 import type { Query } from "../target.js";
 import type { MergedFields } from "./merge-document.js";
 import { ItemMerges } from "./merged-reads.js";
+import { namedRead } from "./named-reads.js";
 import { pageJson, tableFields } from "./page-json.js";
 
-export const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings"] as const;
+export const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings", "cursors"] as const;
 
 /** An empty parameter is one that a form has left out. */
 export function reverseOf(query: Query): boolean {
   return query.get("reverse") !== "" && flag(query, "reverse", false);
+}
+
+interface PageForm {
+  readonly form: MergedForm | undefined;
+  readonly query: Query;
+  /** The cursor that continues the list after the item at this index. */
+  readonly cursorBehind: (item: PageItem, at: number) => string | undefined;
 }
 
 export function answerPage(
@@ -19,14 +27,57 @@ export function answerPage(
   bucket: string,
   name: "items" | "entries",
   page: ItemPage,
-  form: MergedForm | undefined,
+  { form, query, cursorBehind }: PageForm,
 ): void {
   const { primitives, tables } = exchange.api;
+  const cursors = flag(query, "cursors", false) ? page.items.map(cursorBehind) : undefined;
+  if (form === "document") page = { ...page, items: page.items.map((item) => withNamedRead(exchange.api, item)) };
   const send = (merged?: readonly Partial<MergedFields>[]): void =>
-    exchange.sendPieces(200, pageJson(primitives, name, page, merged));
+    exchange.sendPieces(200, pageJson(primitives, name, page, merged, cursors));
   if (form !== undefined) return exchange.awaits(mergedPage(exchange, bucket, page, form), send);
   if (tables?.catalog.ofBucket(bucket)?.isAvailable !== true) return send();
   exchange.awaits(tableFields(primitives, page), send);
+}
+
+/**
+ * Responds with the number of a list's results after `cursor`. If half of the time is over before the end of the list,
+ * the response has the count so far, and the cursor from which to count on.
+ */
+export function answerCount(
+  exchange: Exchange,
+  { query, timeoutMs }: { readonly query: Query; readonly timeoutMs: number },
+  ask: (
+    page: { readonly limit: number; readonly cursor: string | undefined },
+    options: RequestOptions,
+    reply: Reply<ItemPage>,
+  ) => void,
+): void {
+  const { clock, limits } = exchange.api;
+  const beganMs = clock.monotonicMs();
+  const most = wholeNumber(query, "limit", {
+    least: 1,
+    most: Number.MAX_SAFE_INTEGER,
+    unless: Number.MAX_SAFE_INTEGER,
+  });
+  const countFrom = (cursor: string | undefined, before: number): void =>
+    exchange.ask<ItemPage>(
+      (reply) => {
+        const options = optionsOf(exchange, timeoutMs - (clock.monotonicMs() - beganMs));
+        ask({ limit: Math.min(limits.listLimitMax, most - before), cursor }, options, reply);
+      },
+      ({ items, cursor: next }) => {
+        const count = before + items.length;
+        const isOver =
+          next === null || count >= most || clock.monotonicMs() - beganMs > timeoutMs / 2 || !exchange.open;
+        if (isOver) exchange.json(200, { count, cursor: next });
+        else countFrom(next, count);
+      },
+    );
+  countFrom(query.get("cursor") || undefined, 0);
+}
+
+function withNamedRead(api: RestContext, { id, key, sort, value, bytes, got }: PageItem): PageItem {
+  return { id, key, sort, value, bytes, got: namedRead(api, got) };
 }
 
 async function mergedPage(

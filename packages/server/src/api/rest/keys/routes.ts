@@ -72,6 +72,7 @@ function patch(exchange: Exchange, target: Target): void {
   const { headers } = exchange.request;
   const write = writeOf(exchange, target);
   const { siblings, r } = write.quorum;
+  if (write.quorum.touch) return touch(exchange, write);
   const contentType = mediaTypeOf(headers);
   const isDecision = contentType === DECISION_TYPE;
   if (!isDecision) refuseContext(headers);
@@ -97,6 +98,20 @@ function patch(exchange: Exchange, target: Target): void {
   );
 }
 
+/** Changes only the expiry. The body is ignored. */
+function touch(exchange: Exchange, write: NamedWrite): void {
+  const { headers } = exchange.request;
+  refuseContext(headers);
+  const what = { value: new Uint8Array(), contentType: "application/json", ...expiryOf(headers) };
+  if (what.ttlSeconds === undefined && what.expiresAtMs === undefined)
+    throw new ProblemError("bad-parameter", "touch=true needs the header Kvorum-TTL or Kvorum-Expires");
+  const { siblings, r } = write.quorum;
+  if (siblings === "document")
+    submitDocument(exchange, write.names, write, { ...what, document: { action: "touch", r } });
+  else if (isRegister(write.id)) submit(exchange, write, { ...what, keepsValue: true });
+  else throw new UnconfirmedRefusal("bad-parameter", "touch=true needs siblings=document, or a consistent bucket");
+}
+
 function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written, "value">): void {
   const { valueBytesMax } = exchange.api.limits;
   readBody(exchange, what.document?.action === "patch" ? valueBytesMax : documentBytesMax(valueBytesMax), (value) =>
@@ -108,6 +123,7 @@ function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written,
 function remove(exchange: Exchange, target: Target): void {
   refuseExpiry(exchange.request.headers);
   const write = writeOf(exchange, target);
+  if (write.quorum.purge === "prefix") exchange.needs("write", write.bucket, PATH, { prefix: write.names.key });
   submit(exchange, write, { value: undefined, contentType: "" });
 }
 

@@ -9,6 +9,8 @@ export const SAVE_TYPE = "application/vnd.kvorum.save+json";
 export interface Save {
   readonly base: Uint8Array;
   readonly value: Uint8Array;
+  /** If the body has `shown`: a JSON list of the base and that, as `DocumentWrite.start` takes it. */
+  readonly start: Uint8Array | undefined;
 }
 
 const SPACE = "[ \\t\\r\\n]*";
@@ -21,7 +23,7 @@ export function isSaveType(contentType: string | undefined): boolean {
 }
 
 /**
- * Cuts the two members out of the body, so that they keep their digits and their layout. The key's owner parses them.
+ * Cuts the members out of the body, so that they keep their digits and their layout. The key's owner parses them.
  * @throws ProblemError
  */
 export function saveIn(body: Uint8Array): Save {
@@ -37,7 +39,8 @@ export function saveIn(body: Uint8Array): Save {
     NAME.lastIndex = at;
     const name = NAME.exec(text)?.[1];
     if (name === undefined) throw malformed();
-    if (name !== "base" && name !== "value") throw refusal(`has the member ${JSON.stringify(abridged(name, 80))}`);
+    if (!["base", "shown", "value"].includes(name))
+      throw refusal(`has the member ${JSON.stringify(abridged(name, 80))}`);
     if (members.has(name)) throw refusal(`has "${name}" twice`);
     const end = valueEnd(text, NAME.lastIndex);
     const length = text.slice(NAME.lastIndex, end).trimEnd().length;
@@ -49,7 +52,11 @@ export function saveIn(body: Uint8Array): Save {
   const base = members.get("base");
   const value = members.get("value");
   if (base === undefined || value === undefined) throw refusal(`lacks "${base === undefined ? "base" : "value"}"`);
-  return { base, value };
+  const shown = members.get("shown");
+  const start = shown && Buffer.concat([Buffer.from("["), base, Buffer.from(","), shown, Buffer.from("]")]);
+  const where = shown === undefined ? "" : syntaxErrorSuffix(asBuffer(shown).toString());
+  if (where !== "") throw refusal(`has a "shown" that is not JSON${where}`);
+  return { base, value, start };
 }
 
 /** The place of the comma or the bracket behind the value that begins at `start`. */

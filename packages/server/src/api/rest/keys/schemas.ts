@@ -121,6 +121,7 @@ export const item = z.object({
 }) satisfies z.ZodType<ItemDocument>;
 
 const listed = item.extend({
+  cursor: z.string().optional().meta({ description: "With cursors=true: continues the list after this item" }),
   merged: z.unknown().optional().meta({
     description:
       "As in the envelope. An item of an available table with several versions always has it: what SDKs see, or null if a delete is the newest",
@@ -188,6 +189,9 @@ export const jsonBodies = {
   Save: z.strictObject({
     base: z.unknown().meta({
       description: "The document that was read with the Kvorum-Context. With the context of a 404, the initial value",
+    }),
+    shown: z.unknown().optional().meta({
+      description: "The base with the defaults and migrations of the writer's model, which then count as no change",
     }),
     value: z.unknown().meta({ description: "The new document. Only its differences from base count" }),
   }),

@@ -3,11 +3,13 @@ import { isUtf8 } from "node:buffer";
 import type { IncomingHttpHeaders } from "node:http";
 import { CURRENT_CONTEXT, EXPIRES_WORDS, expiresProblem, NO_CHANGES, writerProblem } from "@kvorum/core";
 import type { PutCommand } from "@kvorum/core";
+import { READ_NAME_CHARS } from "@kvorum/client/internal";
 import { parseLifetime } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE } from "../../../values/content-type.js";
 import type { HttpLimits } from "../../../network/http/context.js";
 import type { Exchange } from "../exchange.js";
 import { ProblemError } from "../problem.js";
+import { splitContext } from "./named-reads.js";
 
 export interface WriteHeaders {
   /**
@@ -15,6 +17,8 @@ export interface WriteHeaders {
    * returns now. "nothing": the header was empty, which says that the read has found nothing.
    */
   readonly context: Uint8Array | "nothing";
+  /** The name of the read that came with `context`, by which the save of a document is identified. */
+  readonly readName: string | undefined;
   readonly idempotencyKey: string | undefined;
   /** 1 for the first attempt; undefined if the client does not say. */
   readonly attempt: number | undefined;
@@ -41,8 +45,10 @@ export function writeHeadersOf(exchange: Exchange): WriteHeaders {
     if (headers[name] !== undefined)
       throw new ProblemError("bad-parameter", `the header ${name} is not taken: ${advice}`);
   }
+  const { context, readName } = contextOf(headers["kvorum-context"], limits);
   return {
-    context: contextOf(headers["kvorum-context"], limits),
+    context,
+    readName,
     idempotencyKey: idempotencyKeyOf(headers["idempotency-key"], limits),
     attempt: attemptOf(headers["kvorum-attempt"]),
     writer: writerOf(exchange),
@@ -115,14 +121,17 @@ export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
 }
 
-export function contextOf(text: string | readonly string[] | undefined, limits: HttpLimits): WriteHeaders["context"] {
-  if (text === undefined) return NO_CONTEXT;
-  if (text === "") return "nothing";
-  if (text === "current") return CURRENT_CONTEXT;
-  if (typeof text === "string" && text.length <= limits.contextCharsMax) {
+export function contextOf(
+  text: string | readonly string[] | undefined,
+  limits: HttpLimits,
+): Pick<WriteHeaders, "context" | "readName"> {
+  if (text === undefined) return { context: NO_CONTEXT, readName: undefined };
+  if (text === "current") return { context: CURRENT_CONTEXT, readName: undefined };
+  if (typeof text === "string" && text.length <= limits.contextCharsMax + READ_NAME_CHARS) {
     const bytes = Buffer.from(text, "base64url");
+    const { readName, token } = splitContext(bytes);
     // Node ignores invalid characters. So the text is valid only if encoding the bytes again gives the same text.
-    if (bytes.toString("base64url") === text) return bytes;
+    if (bytes.toString("base64url") === text) return { context: token.length === 0 ? "nothing" : token, readName };
   }
   const detail = 'the context is neither one that Kvorum has returned nor "current", which replaces the current value';
   throw new ProblemError("bad-context", detail);

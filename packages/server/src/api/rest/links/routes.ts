@@ -1,12 +1,12 @@
 /** Links to other clusters over HTTP: list, invite, add, resync and remove them (decision 85). */
 import { randomBytes } from "node:crypto";
-import { entryCovers, limits, linkStatusOf, quote, TOKEN_BYTES, tokenText, withoutPause } from "@kvorum/core";
+import { entryCovers, linkStatusOf, quote, TOKEN_BYTES, tokenText, withoutPause } from "@kvorum/core";
 import type { LinkStatus, LinkView } from "@kvorum/core";
-import { parseDuration } from "@kvorum/core/checks";
 import { readBody } from "../../../network/http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument, parsing, readDocument, USUAL_EXTENT } from "../json-body.js";
+import { msOfSeconds } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
@@ -54,7 +54,7 @@ function put(exchange: Exchange, name: string, body: Uint8Array): void {
 
 function invite(exchange: Exchange, name: string, document: unknown): void {
   const { buckets, prefix, readOnly, keepDeletes } = checkDocument(linkInvitation, document);
-  const keepDeletesMs = keepDeletes === undefined ? undefined : keepDeletesMsOf(keepDeletes);
+  const keepDeletesMs = keepDeletes === undefined ? undefined : msOfSeconds("keepDeletes", keepDeletes);
   requireBuckets(exchange, buckets);
   const token = tokenText(randomBytes(TOKEN_BYTES));
   exchange.ask<LinkView>(
@@ -104,13 +104,6 @@ function answer(exchange: Exchange, view: LinkView, about: object, token?: strin
 
 function statusOf({ caller }: Exchange, view: LinkView): LinkStatus {
   return linkStatusOf(view, (bucket) => caller.may("list", bucket));
-}
-
-function keepDeletesMsOf(given: number | string): number {
-  const ms = typeof given === "number" || /^\d+$/.test(given) ? Number(given) * 1_000 : parseDuration(given);
-  if (ms !== undefined && ms <= limits.ttlSecondsMax * 1_000) return Math.round(ms);
-  const detail = `keepDeletes takes a duration such as 7d, or at most ${limits.ttlSecondsMax} seconds; not ${quote(String(given))}`;
-  throw new ProblemError("bad-parameter", detail);
 }
 
 function requireBuckets(exchange: Exchange, buckets: readonly string[]): void {

@@ -14,13 +14,6 @@ import type { ProblemName } from "../problem.js";
 import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/snapshots.js";
 
 const randomName = { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" } as const;
-const pauseName: parameters.Parameter = {
-  name: "name",
-  in: "path",
-  required: true,
-  description: "A random name for the pause",
-  schema: randomName,
-};
 const resuming: readonly parameters.Parameter[] = [
   {
     name: SNAPSHOT_HEADER,
@@ -92,27 +85,6 @@ export const nodeOperations: readonly OperationDescription[] = [
       ...(["bad-parameter", "not-supported", "overloaded", "stopping"] as const),
     ),
     method: "post",
-  },
-  {
-    method: "put",
-    path: "/v1/backup/pauses/{name}",
-    operationId: "pauseForBackup",
-    tags: ["node"],
-    summary: "Pause this node's commits, streams and table changes for up to 3 s, while all nodes take their snapshots",
-    parameters: [pauseName],
-    responses: { "204": { description: "The pause has begun" }, ...problems("bad-parameter", "stopping") },
-  },
-  {
-    method: "delete",
-    path: "/v1/backup/pauses/{name}",
-    operationId: "resumeAfterBackup",
-    tags: ["node"],
-    summary: "End the pause",
-    parameters: [pauseName],
-    responses: {
-      "204": { description: "The pause was in effect until now" },
-      ...problems("bad-parameter", "not-found"),
-    },
   },
   nodeOperation("/metrics", "getMetrics", "Get the node's Prometheus metrics", plain("text/plain", "Prometheus text")),
   nodeOperation("/v1/openapi.json", "getDescription", "This document", plain("application/json", "OpenAPI 3.1")),

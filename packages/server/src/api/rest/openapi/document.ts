@@ -26,6 +26,8 @@ import { overviewDocuments } from "../console/overview-schemas.js";
 import { documents } from "./schemas.js";
 import { tokenDocuments } from "../tokens/schemas.js";
 import { trafficDocuments } from "../traffic/schemas.js";
+import { subscriptionOperations } from "../subscriptions/openapi.js";
+import { subscriptionDocuments } from "../subscriptions/schemas.js";
 import { watchOperations } from "../watch/openapi.js";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -57,6 +59,7 @@ export function openApiDocument(): Json {
       { name: "conflicts", description: "Compare concurrent versions, resolve conflicts, and undo resolutions" },
       { name: "cluster", description: "Membership, the ring and replicas" },
       { name: "access", description: "Authentication tokens and their permissions" },
+      { name: "subscriptions", description: "Background work on every change" },
       { name: "links", description: "Cross-cluster replication" },
       { name: "traffic", description: "Client traffic in the last hour" },
       { name: "node", description: "The node that serves the request" },
@@ -83,6 +86,7 @@ function pathsOf(): Json {
     ...tableOperations,
     ...transactionOperations,
     ...watchOperations,
+    ...subscriptionOperations,
     ...bucketOperations,
     ...indexOperations,
     ...clusterOperations,
@@ -107,6 +111,7 @@ function componentSchemas(): Json {
     ...trafficDocuments,
     ...tokenDocuments,
     ...linkDocuments,
+    ...subscriptionDocuments,
     ...transactionDocuments,
     ...batchDocuments,
     ...tableDocuments,

@@ -3,6 +3,7 @@ import { limits } from "@kvorum/core";
 import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
 import { LIFETIME } from "../../../config/duration.js";
 import { itemAnswers, siblingsAnswers } from "../parameters.js";
+import { READ_NAME_CHARS } from "@kvorum/client/internal";
 
 /** A header's schema has one plain type: generators drop an operation with a union there, or fail to send the header. */
 export interface Parameter {
@@ -180,12 +181,59 @@ export const siblingsOfWrite = query(
   { enum: ["document"] },
 );
 
+export const purge = query(
+  "purge",
+  "true also erases the key's history, on every node and at linked sites. prefix erases the history of all keys " +
+    "that begin with this key, and deletes only this one",
+  { enum: ["false", "true", "prefix"], default: "false" },
+);
+
 export const rebase = query(
   "rebase",
   "With siblings=document: if the key's coordinator has a version that the context does not cover, write " +
     "nothing and return 412 with the current document and its context. Repeat a failed request unchanged, with " +
     "its Idempotency-Key. It is merged instead of refused only if an earlier attempt may have taken effect",
   { type: "boolean", default: false },
+);
+
+export const lostFor = query(
+  "lostFor",
+  "For the read and the write of an update: the milliseconds for which it has been losing races, or 0 in its first " +
+    "attempt. The read then waits for its turn among the updates of the key. It needs the write permission",
+  { type: "integer", minimum: 0 },
+);
+export const touch = query(
+  "touch",
+  "Change only the expiry of a document or of a consistent value, to that in Kvorum-TTL or Kvorum-Expires. The body is ignored",
+  { type: "boolean", default: false },
+);
+export const restore = query(
+  "restore",
+  "The value comes from a backup, so the bucket's schema does not refuse it. It has an effect only with the configure permission",
+  { type: "boolean", default: false },
+);
+export const cursors = query("cursors", "Give each item the cursor that continues the list after it", {
+  type: "boolean",
+  default: false,
+});
+export const count = query(
+  "count",
+  "Return only the number of results, up to limit. If time runs short, the response has a cursor from which to count on",
+  { type: "boolean", default: false },
+);
+export const sizes = query(
+  "sizes",
+  "List each key or item with its stored size. This also requires the read permission",
+  {
+    type: "boolean",
+    default: false,
+  },
+);
+export const reserve = query(
+  "reserve",
+  "For a transaction that has lost a race. `make` reads keys and reserves them for a moment, and `use` commits with the " +
+    "same Idempotency-Key. `remake` is `make` after a loss despite a reservation",
+  { type: "string", enum: ["make", "use", "remake"] },
 );
 
 export const prefix = query("prefix", "Return only keys that begin with this prefix", {
@@ -235,7 +283,7 @@ export const limit = query("limit", "The maximum number of results", {
 export const bucketInQuery = query("bucket", "A bucket's name", text);
 export const keyInQuery = query("key", "A key in that bucket. As in HTML forms, + means a space", text);
 
-const contextSchema = { ...text, maxLength: limits.contextCharsMax } as const;
+const contextSchema = { ...text, maxLength: limits.contextCharsMax + READ_NAME_CHARS } as const;
 
 export const accept: Parameter = {
   name: "Accept",
@@ -251,7 +299,9 @@ export const writeHeaders: readonly Parameter[] = [
     description:
       "The causal context from the read that this write is based on, or current to replace whatever a quorum " +
       "read finds now. An empty header says that the read found nothing. Without this header, a PUT replaces " +
-      "nothing (with siblings=document, it replaces the document), and a DELETE removes whatever a quorum read finds now",
+      "nothing (with siblings=document, it replaces the document), and a DELETE removes whatever a quorum read finds now. " +
+      "With siblings=document, each read has a context of its own, which is good for one PUT: the same PUT again is " +
+      "applied once, and a different one fails with 409, unless it has an Idempotency-Key",
     schema: contextSchema,
   },
   {

@@ -10,6 +10,7 @@ import {
   bucketPatch,
   emptied,
   emptyOrder,
+  countPage,
   keyPage,
 } from "../buckets/schemas.js";
 import {
@@ -76,6 +77,10 @@ export const problem = z.object({
     description:
       "Present in every error from a write. none: nothing was written. unknown: the write may still take effect",
   }),
+  issues: z
+    .array(z.object({ path: z.string(), message: z.string() }))
+    .optional()
+    .meta({ description: "For bad-value: what is wrong with the value, by JSON Pointer" }),
   failed: z
     .array(count)
     .optional()
@@ -120,6 +125,7 @@ export const documents = {
   IndexList: indexList,
   Jobs: jobs,
   KeyPage: keyPage,
+  Count: countPage,
   KvorumPatch: kvorumPatch,
   Digests: digests,
   Nodes: nodes,

@@ -8,6 +8,14 @@ const created = problems("bad-parameter", "too-large", "quorum-not-met", "storag
 export const tokenOperations: readonly OperationDescription[] = [
   {
     method: "get",
+    path: "/v1/whoami",
+    operationId: "whoami",
+    tags,
+    summary: "The name of the request's token",
+    responses: { "200": json("Caller", "The caller"), ...problems("overloaded") },
+  },
+  {
+    method: "get",
     path: "/v1/tokens",
     operationId: "listTokens",
     tags,

@@ -27,6 +27,7 @@ const PLACE_OF_NAME = 3;
 const JOIN_SECONDS = 3_600;
 
 export const tokenRoutes: readonly Route[] = [
+  { method: "GET", path: "/v1/whoami", needs: "credential", operation: "tokens", handle: whoami },
   { method: "GET", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: list },
   { method: "POST", path: "/v1/tokens", needs: "administer", operation: "tokens", handle: create },
   { method: "DELETE", path: "/v1/tokens/:name", needs: "administer", operation: "tokens", handle: revoke },
@@ -40,6 +41,11 @@ export function newToken(
   text = tokenText(randomBytes(TOKEN_BYTES)),
 ): { readonly text: string; readonly record: Parameters<TokenAdmin["addToken"]>[0] } {
   return { text, record: { ...asked, id: tokenIdOf(text) ?? "", hash: hashOfToken(primitives, text) } };
+}
+
+function whoami(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  exchange.json(200, { name: exchange.caller.name || null });
 }
 
 function list(exchange: Exchange, { query }: Target): void {

@@ -58,6 +58,7 @@ export const tokenDocuments = {
     revoked: time.meta({ description: "How many" }),
     link: z.string().optional().meta({ description: "A link of the same name, whose token is still valid" }),
   }),
+  Caller: z.object({ name: z.string().nullable().meta({ description: "Null if the cluster asks for no tokens" }) }),
   TokenList: z.object({
     required: z.boolean().meta({ description: "Whether this cluster requires authentication" }),
     tokens: z.array(token),

@@ -1,5 +1,5 @@
 /** Transactions, as OpenAPI describes them. */
-import { timeout, writeHeaders } from "../openapi/parameters.js";
+import { reserve, timeout, writeHeaders } from "../openapi/parameters.js";
 import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
 
 export const transactionOperations: readonly OperationDescription[] = [
@@ -11,6 +11,7 @@ export const transactionOperations: readonly OperationDescription[] = [
     summary: "Read, check, write and delete keys in strongly consistent buckets atomically",
     parameters: [
       timeout,
+      reserve,
       ...writeHeaders.filter(({ name }) => ["Idempotency-Key", "Kvorum-Attempt", "Kvorum-Writer"].includes(name)),
     ],
     requestBody: { required: true, content: jsonContent("Transaction") },

@@ -17,7 +17,7 @@ import { checkDocument, readInSteps } from "../json-body.js";
 import { refuseSave } from "../keys/document-writes.js";
 import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
 import { secondsOf } from "../lifetimes.js";
-import { timeoutOf } from "../parameters.js";
+import { oneOf, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery, type Target } from "../target.js";
@@ -34,7 +34,9 @@ export const transactionRoutes: readonly Route[] = [
 
 function transact(exchange: Exchange, target: Target): void {
   const { caller, api, request } = exchange;
-  const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
+  const query = parseQuery(target.query, ["timeout", "reserve"]);
+  const timeoutMs = timeoutOf(exchange, query);
+  const reservation = query.has("reserve") ? oneOf(query, "reserve", ["make", "use", "remake"], "make") : undefined;
   const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], api.limits);
   const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
   const writer = writerOf(exchange);
@@ -45,7 +47,13 @@ function transact(exchange: Exchange, target: Target): void {
     authorize(exchange, operations);
     const tooLarge = refusalOfValues(caller, operations);
     if (tooLarge?.ok === false) return exchange.fail(tooLarge.failure);
-    const command = api.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
+    const command = api.node.names.transaction(caller.name, {
+      kind: "transact",
+      operations,
+      idempotencyKey,
+      writer,
+      reservation,
+    });
     const run = (leftMs: number, reply: Reply<Transacted>): void =>
       api.node.transact(command, { via: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
         if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);

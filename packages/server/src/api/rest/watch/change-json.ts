@@ -4,15 +4,20 @@ import { jsonBytes } from "../../../values/json-pieces.js";
 import type { RestContext } from "../exchange.js";
 import { itemDocument } from "../keys/envelope.js";
 import { ItemMerges, type MergedItem } from "../keys/merged-reads.js";
+import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
-export type ChangeJson = string | Buffer;
+/** A large document that differs for each watcher comes in pieces, of which the watchers share the large ones. */
+export type ChangeJson = Printed | readonly Buffer[];
+type Printed = string | Buffer;
+
+const CONTEXT_FIELD = ',"context":"';
 
 /** Larger documents are not copied for each watcher. */
 const JOINED_BYTES_MAX = 16 * 1024;
 
-const plain = new WeakMap<KeyChange, ChangeJson>();
-const merged: Record<MergedForm, WeakMap<KeyChange, Promise<ChangeJson>>> = {
+const plain = new WeakMap<KeyChange, Printed>();
+const merged: Record<MergedForm, WeakMap<KeyChange, Promise<Printed>>> = {
   merge: new WeakMap(),
   document: new WeakMap(),
 };
@@ -40,12 +45,22 @@ export async function mergedChangesJson(
       known.set(change, json);
       json.catch(() => known.delete(change));
     }
-    all.push(await json);
+    all.push(form === "document" ? named(api, change, await json) : await json);
   }
   return all;
 }
 
-function printed(primitives: Primitives, { key, sort, got }: KeyChange, merge?: MergedItem): ChangeJson {
+/** Each watcher of a document gets a context of its own. */
+function named(api: RestContext, { got }: KeyChange, json: Printed): ChangeJson {
+  if (got.context.length === 0) return json;
+  // Only the key and the sort key come before this field, and the quotes in those are escaped.
+  const at = json.indexOf(CONTEXT_FIELD) + CONTEXT_FIELD.length;
+  const name = nameOfRead(api, kindOfRead(api, got));
+  if (typeof json === "string") return json.slice(0, at) + name + json.slice(at);
+  return [json.subarray(0, at), Buffer.from(name), json.subarray(at)];
+}
+
+function printed(primitives: Primitives, { key, sort, got }: KeyChange, merge?: MergedItem): Printed {
   const item = itemDocument(primitives, got);
   const deleted = item.siblings.length === 0 || merge?.status === 404;
   const json = jsonBytes({ key, sort, deleted, ...item, ...merge?.fields }, Infinity) as Buffer;

@@ -3,7 +3,7 @@
  * takes no more memory than two pages, and these count towards the memory of all connections (I427).
  */
 import { Readable } from "node:stream";
-import type { ClientWatched, Failure, Outcome, WatchScope } from "@kvorum/core";
+import { cursorAfter, type ClientWatched, type Failure, type Outcome, type WatchScope } from "@kvorum/core";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Exchange } from "../exchange.js";
 import type { MergedForm } from "../parameters.js";
@@ -87,15 +87,15 @@ export class WatchStream extends Readable {
     );
   }
 
-  /** A page's cursor lies behind all its changes, so only the last one may carry it. */
-  #send({ isReset, changes, cursor }: ClientWatched, documents: readonly ChangeJson[]): void {
+  #send(page: ClientWatched, documents: readonly ChangeJson[]): void {
+    const { isReset, changes, cursor } = page;
     const pieces: (string | Buffer)[] = [];
     let text = "";
     for (const [at, document] of documents.entries()) {
-      text += `event: change\nid: ${at === changes.length - 1 ? cursor : this.#cursor}\ndata: `;
+      text += `event: change\nid: ${cursorAfter(page, at, this.#cursor)}\ndata: `;
       if (typeof document === "string") text += document;
       else {
-        pieces.push(text, document);
+        pieces.push(text, ...[document].flat());
         text = "";
       }
       text += "\n\n";

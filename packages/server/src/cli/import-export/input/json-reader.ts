@@ -3,7 +3,6 @@ import { nestingProblem, quoted, syntaxErrorSuffix, type TextPlace } from "@kvor
 import { messageOf } from "../../exit.js";
 import { itemOf, shownItem, type ImportEntry, type SourceItem } from "../entry.js";
 import { lineEntry, settingsOf } from "../json-lines.js";
-import { DAMAGED, isDamaged } from "./decoder.js";
 import { attributesOf, plainJson } from "./dynamodb.js";
 import { InputError, namesOf } from "./input-error.js";
 import { compact, fieldText, isObject } from "./json-parts.js";
@@ -43,7 +42,6 @@ export class JsonReader {
 
   #itemOf(json: string, start: TextPlace): SourceItem {
     const { line } = start;
-    if (isDamaged(json)) return itemOf(DAMAGED, line);
     let record: unknown;
     try {
       record = JSON.parse(json);

@@ -1,11 +1,10 @@
-/** The one reader of `import`. It recognises packing, encoding and format by the content, so a file and stdin are read alike. */
+/** The one reader of `import`. It recognises packing and format by the content, so a file and stdin are read alike. */
 import type { SourceItem } from "../entry.js";
-import { piecesOf } from "./bytes.js";
-import { DAMAGED, Decoder } from "./decoder.js";
 import { InputError, RECORD_CHARS_MAX } from "./input-error.js";
 import { JsonReader } from "./json-reader.js";
 import { splitterFor } from "./json-splitters.js";
 import { TableReader, type TypedColumns } from "./table-reader.js";
+import { textsOf } from "./texts.js";
 
 export interface InputOptions extends TypedColumns {
   /** The fields that make up a record's key. Without any, records have the fields `key` and `value`. */
@@ -39,14 +38,12 @@ export async function* readInput(
       yield chunk;
     }
   };
-  const decoder = new Decoder(encoding, onNote);
   let reader: JsonReader | TableReader | undefined;
-  for await (const piece of piecesOf(counted(), headBytes)) {
-    const text = decoder.decode(piece);
+  for await (const { text, isLast } of textsOf(counted(), encoding, headBytes)) {
     const isFirst = reader === undefined;
     if (reader === undefined) {
       if (text.trim() === "") continue;
-      const splitter = splitterFor(text, piece.isLast, onNote);
+      const splitter = splitterFor(text, isLast, onNote);
       if (splitter !== undefined && (options.numeric ?? options.boolean) !== undefined)
         throw new InputError("is JSON, which has its own types: --boolean or --numeric is for CSV and TSV");
       reader =
@@ -54,7 +51,7 @@ export async function* readInput(
           ? new TableReader(text, key, sort, options, onNote)
           : new JsonReader(splitter, key, sort);
     }
-    const items = reader.push(text, piece.isLast);
+    const items = reader.push(text, isLast);
     if (reader.pending > recordCharsMax) {
       throw new InputError(
         `has a record of more than ${recordCharsMax} characters: a line end, bracket or quotation mark is missing`,
@@ -83,8 +80,7 @@ function refuseIfAllBad(items: readonly SourceItem[]): void {
   const first = items[0]?.rejected;
   if (first === undefined || items.length < BAD_RECORDS_MAX || items.some(({ rejected }) => rejected === undefined))
     return;
-  const advice = first.reason === DAMAGED ? "; name the encoding with --encoding" : "";
   throw new InputError(
-    `begins with ${items.length} records of which none can be stored; ${first.where}: ${first.reason}${advice}`,
+    `begins with ${items.length} records of which none can be stored; ${first.where}: ${first.reason}`,
   );
 }

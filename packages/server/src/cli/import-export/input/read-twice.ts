@@ -1,4 +1,4 @@
-/** Reads a whole input once before the import begins, so that a bad cell near its end does not leave a part of it stored. */
+/** Reads a whole input once before the import begins, so that a bad cell or letter near its end does not leave a part of it stored. */
 import { createReadStream } from "node:fs";
 import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -7,6 +7,7 @@ import type { Readable } from "node:stream";
 import { refuseTemporary } from "../../../storage/data-folder/unwritable.js";
 import type { SourceItem } from "../entry.js";
 import { readInput, type InputOptions } from "./read-input.js";
+import { textsOf } from "./texts.js";
 
 /**
  * Like {@link readInput}, but throws each InputError before the first piece. `file` is the source's path if that is a regular
@@ -36,6 +37,17 @@ export async function* readTwice(
   } finally {
     await copy?.close();
   }
+}
+
+/** Like {@link readInput} for a regular file, but first checks that all of it has the encoding, which costs little. */
+export async function* readChecked(
+  source: Readable,
+  options: InputOptions,
+  file: string,
+): AsyncGenerator<readonly SourceItem[]> {
+  const check = textsOf(createReadStream(file), options.encoding);
+  while ((await check.next()).done !== true);
+  yield* readInput(source, options);
 }
 
 /** The open file stays usable without its name, so it goes away even if the process is killed. */

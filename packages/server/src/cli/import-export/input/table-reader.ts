@@ -4,7 +4,6 @@ import { plural } from "../../output.js";
 import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
 import { LINE_FIELDS, lineEntry } from "../json-lines.js";
 import { booleanOf } from "./booleans.js";
-import { DAMAGED, isDamaged } from "./decoder.js";
 import { InputError, namesOf } from "./input-error.js";
 import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 import { numberOf, type DecimalMark } from "./numbers.js";
@@ -68,8 +67,6 @@ export class TableReader {
     const twice = named.find((name, at) => named.indexOf(name) < at);
     if (twice !== undefined) throw new InputError(`has two columns named ${JSON.stringify(twice)}: rename one`);
     if (names.some((name, at) => name !== "" && this.#labels[at] === "")) throw new InputError(this.#misfit(names));
-    if (isDamaged(names.join()))
-      throw new InputError(`has a header that ${DAMAGED}: name the encoding with --encoding`);
     for (const type of ["numeric", "boolean"] as const) {
       const given = keyFields(typed[type] ?? [], (name) => placeIn(names, name) >= 0);
       const missing = given.filter((name) => name === "" || placeIn(names, name) < 0);
@@ -94,7 +91,6 @@ export class TableReader {
     this.#rest = isLast ? "" : input.slice(meta.cursor);
     // An error in the row that the next piece continues may be none.
     const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
-    const mayBeDamaged = isDamaged(input);
     const items: SourceItem[] = [];
     for (const [at, row] of data.entries()) {
       const line = this.#line++;
@@ -105,7 +101,7 @@ export class TableReader {
       // Rows are split at line feeds, so that a file may mix both kinds of line end.
       if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
       if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
-      const entry = mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row, line);
+      const entry = this.#entryOf(row, line);
       if (typeof entry !== "string") this.#noteTotals(row, line);
       items.push(itemOf(entry, line));
     }

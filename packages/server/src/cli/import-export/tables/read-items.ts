@@ -1,11 +1,10 @@
 /** Finds DynamoDB's items in an input: lines of an export, bare items, or the answer of a scan. The node checks their values. */
 import { nestingProblem, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
-import { piecesOf } from "../input/bytes.js";
-import { DAMAGED, Decoder, isDamaged } from "../input/decoder.js";
 import { attributesOf } from "../input/dynamodb.js";
 import { InputError } from "../input/input-error.js";
 import { isObject } from "../input/json-parts.js";
 import { splitterFor, type JsonSplitter } from "../input/json-splitters.js";
+import { textsOf } from "../input/texts.js";
 
 /** `json` is the item, unless there is a `problem`. */
 export interface InputItem {
@@ -24,16 +23,15 @@ const NO_ITEM = 'is not a DynamoDB item, such as {"Item":{"id":{"S":"a"}}}';
 export async function* readItems(
   source: AsyncIterable<Buffer>,
   onNote: (note: string) => void,
+  encoding?: string,
 ): AsyncGenerator<readonly InputItem[]> {
-  const decoder = new Decoder(undefined, onNote);
   let splitter: JsonSplitter | undefined;
   let hasItem = false;
-  for await (const piece of piecesOf(source)) {
-    const text = decoder.decode(piece);
+  for await (const { text, isLast } of textsOf(source, encoding)) {
     if (splitter === undefined && text.trim() === "") continue;
-    splitter ??= splitterFor(text, piece.isLast, onNote);
+    splitter ??= splitterFor(text, isLast, onNote);
     const items: InputItem[] = [];
-    splitter?.push(text, piece.isLast, (json, start) => items.push(itemOf(json, start)));
+    splitter?.push(text, isLast, (json, start) => items.push(itemOf(json, start)));
     hasItem ||= items.some(({ isOtherJson }) => !isOtherJson);
     if (splitter === undefined || (items.length > 0 && !hasItem))
       throw new InputError('has no items of DynamoDB: a table takes lines such as {"Item":{"id":{"S":"a"}}}');
@@ -46,7 +44,7 @@ export async function* readItems(
 function itemOf(text: string, start: TextPlace): InputItem {
   const { line } = start;
   const refused = (problem: string): InputItem => ({ line, json: "", problem });
-  const problem = isDamaged(text) ? DAMAGED : nestingProblem(text);
+  const problem = nestingProblem(text);
   if (problem !== undefined) return refused(problem);
   let record: unknown;
   try {

@@ -11,7 +11,6 @@ import { CREATE_TABLE, keyAttributeName, UPDATE_TABLE, type Occasion } from "../
 import { describeRecovery, RECOVERY_DAYS_MAX, requireRecovery } from "../../model/tables/provisions.js";
 import { checkUpdate, isUpdating, updatedTable, withTtl } from "../../model/tables/update.js";
 import type { Named } from "../../catalog/entry.js";
-import { listedIdOf } from "../../catalog/release-0.2/listed-changes.js";
 import { earlierAttemptsMs, operationName } from "../items/invocations.js";
 import { confirm, type Context, type Operation } from "../operation.js";
 
@@ -159,7 +158,7 @@ interface Changed {
 /** Changes the table of that name or its tags, once for all attempts of the request. */
 export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
   const { registry, deadlineAtMs, obstacle, requester } = context;
-  const call = { name: operationName(context, 0), ageMs: earlierAttemptsMs(context), listedId: listedIdOf(context) };
+  const call = { name: operationName(context, 0), ageMs: earlierAttemptsMs(context) };
   const { table, deletedIndexes = [] } = await registry.change(
     name,
     { ...call, deadlineAtMs, obstacle, requester },

@@ -1,0 +1,37 @@
+/** Adds to an error which call of a bucket failed, and a stack trace that leads to the line of the program that made the call. */
+import { KvorumError, TimeoutError } from "./errors.js";
+
+/**
+ * The errors whose message already names a bucket and key, so that none gets a second such prefix. For example, if a
+ * call inside an update's `change` function fails, the update passes that error on unchanged.
+ */
+const located = new WeakSet<Error>();
+
+/**
+ * Prefixes an error's message with `place`, such as the bucket and key, and replaces its stack trace. Call this in an
+ * `async` method of a bucket, and throw the result. An error is created when a response arrives, so its original stack
+ * does not contain the program's call.
+ *
+ * `timeoutMs` is the timeout of the whole call. A TimeoutError of only one step is replaced by one that reports this
+ * timeout.
+ */
+export function errorAt(place: string, error: unknown, timeoutMs?: number): unknown {
+  if (!(error instanceof KvorumError) || located.has(error)) return error;
+  const { effect, cause, trace } = error;
+  const isOfPart = error instanceof TimeoutError && timeoutMs !== undefined && error.timeoutMs !== timeoutMs;
+  const told = isOfPart ? new TimeoutError(error.waitedFor, timeoutMs, { effect, cause, trace }) : error;
+  told.message = `${place}: ${told.message}`;
+  // Older browsers lack `Error.captureStackTrace`.
+  Error.captureStackTrace?.(told, errorAt);
+  located.add(told);
+  return told;
+}
+
+/** Awaits `work`, and passes its error through {@link errorAt}. */
+export async function at<T>(place: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw errorAt(place, error);
+  }
+}

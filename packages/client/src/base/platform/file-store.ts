@@ -1,0 +1,95 @@
+/** A store on files, for Node.js: one file for each key, in one directory, which one process uses at a time. It touches no other file there. */
+import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { RELEASE, type OfflineStore, type OwnStore } from "../offline-store.js";
+import { lockDirectory, type Unlock } from "./directory-lock.js";
+
+/** The name of a key's file, and that of a file which is still being written. */
+const OF_KEY = /^kvorum[a-z0-9_-]*$/;
+const PARTIAL = /^kvorum[a-z0-9_-]*\.\d+\.partial$/;
+
+/**
+ * The stores by their directory. Clients of one directory must get the same object, because that is how they come to
+ * share their locks.
+ */
+const stores = new Map<string, OfflineStore>();
+
+export function storeInDirectory(directory: string): OfflineStore {
+  const path = resolve(directory);
+  if (!stores.has(path)) stores.set(path, storeAt(path));
+  return stores.get(path) as OfflineStore;
+}
+
+function storeAt(directory: string): OwnStore {
+  let taking: Promise<Unlock> | undefined;
+  let writes = 0;
+  const taken = (): Promise<unknown> =>
+    (taking ??= take(directory).catch((error: unknown) => {
+      taking = undefined;
+      throw error;
+    }));
+  const pathOf = (key: string): string => join(directory, key.replaceAll("/", "_"));
+  return {
+    async get(key) {
+      await taken();
+      return readFile(pathOf(key)).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== "ENOENT") throw error;
+        return undefined;
+      });
+    },
+    async put(key, bytes) {
+      await taken();
+      const partial = `${pathOf(key)}.${writes++}.partial`;
+      try {
+        await writeFile(partial, bytes, { flush: true, mode: 0o600 });
+        await rename(partial, pathOf(key));
+      } catch (error) {
+        await rm(partial, { force: true });
+        throw error;
+      }
+      await syncDirectory(directory);
+    },
+    async delete(key) {
+      await taken();
+      await rm(pathOf(key), { force: true });
+      await syncDirectory(directory);
+    },
+    async keys(prefix) {
+      await taken();
+      const names = (await readdir(directory)).filter((name) => OF_KEY.test(name));
+      return names.map((name) => name.replaceAll("_", "/")).filter((key) => key.startsWith(prefix));
+    },
+    async [RELEASE]() {
+      const held = taking;
+      taking = undefined;
+      await (
+        await held
+      )?.();
+    },
+  };
+}
+
+/** Claims the directory for this process, and removes the writes that a crash has interrupted. */
+async function take(directory: string): Promise<Unlock> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const unlock = await lockDirectory(directory);
+  if (unlock === undefined)
+    throw new Error(`another process uses ${directory}: stop it, or give each process a directory`);
+  const leftovers = (await readdir(directory)).filter((name) => PARTIAL.test(name));
+  await Promise.allSettled(leftovers.map((name) => rm(join(directory, name))));
+  return unlock;
+}
+
+/**
+ * Calls fsync on the directory, so that a file's creation or removal is durable. Windows cannot open a directory for
+ * that.
+ */
+async function syncDirectory(directory: string): Promise<void> {
+  if (process.platform === "win32") return;
+  const handle = await open(directory, "r");
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * `#platform` for Node.js, Bun and Deno: all that the client takes from Node's own modules and globals. web.ts has the same exports for
+ * pages and edge workers, and `imports` in package.json chooses between them.
+ */
+import * as crypto from "node:crypto";
+import { tracingChannel } from "node:diagnostics_channel";
+// Import `performance`, because the global of that name is a getter, which costs as much as reading the time.
+import { performance } from "node:perf_hooks";
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
+import { inspect } from "node:util";
+import xxhash from "xxhash-wasm";
+import type { Hash64, Tracer } from "./types.js";
+
+export { randomUUID } from "node:crypto";
+export { isDeepStrictEqual } from "node:util";
+export { storeInDirectory } from "./file-store.js";
+export { peerSockets, webSockets } from "./node-sockets.js";
+export { warn } from "./node-warn.js";
+
+/**
+ * The real clock and timers, even in a test with fake timers. Test frameworks replace the globals, but not what a
+ * module has imported. Only the simulator and Kvorum's own tests replace the fields of this object.
+ */
+export const realTime = {
+  now: (): number => performance.now(),
+  setTimeout,
+  clearTimeout,
+  setInterval,
+  clearInterval,
+  setImmediate,
+};
+
+/** Calls `run` when the sockets that are ready have been read. */
+export function nextTurn(run: () => void): void {
+  realTime.setImmediate(run);
+}
+
+/** Calls `run` when the current callback has returned, before any socket is read. */
+export const nextTick: (run: () => void) => void = process.nextTick.bind(process);
+
+/**
+ * Encodes a text as UTF-8. It uses `Buffer`, which writes into a preallocated pool. `TextEncoder` allocates each time,
+ * and took twice as long (measured on 1 KiB).
+ */
+export function utf8(text: string): Uint8Array {
+  return plain(Buffer.from(text, "utf8"));
+}
+
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  return plain(Buffer.from(bytes));
+}
+
+function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
+/**
+ * A scratch buffer for `base64url`. V8 stores small typed arrays inside its heap, and reading one's `buffer` property
+ * moves it out. Copying the bytes here costs less.
+ */
+const room = Buffer.alloc(256);
+
+export function base64url(bytes: Uint8Array): string {
+  if (bytes.length > room.length) return Buffer.from(bytes).toString("base64url");
+  room.set(bytes);
+  return room.toString("base64url", 0, bytes.length);
+}
+
+export function hex(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("hex");
+}
+
+/** Decodes base64url, without validating `text`. Trailing bits that do not fill a byte are ignored. */
+export function fromBase64url(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64url"));
+}
+
+/**
+ * Returns the first `length` bytes of the SHA-256 of `bytes`. `crypto.hash` costs a fifth of creating a hash object.
+ * Getting its result as a string costs a third of getting a Buffer, whose memory is outside V8's heap.
+ */
+export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
+  const text = crypto.hash("sha256", bytes, "binary");
+  const hash = new Uint8Array(length);
+  for (let i = 0; i < length; i++) hash[i] = text.charCodeAt(i);
+  return hash;
+}
+
+export function hmacSha256(key: string, text: string): Uint8Array {
+  return plain(crypto.createHmac("sha256", key).update(text).digest());
+}
+
+/**
+ * Long inputs are hashed in pieces of this size, which fits into the first page of the WebAssembly memory together with
+ * a hasher's state. A longer input would grow that memory, which detaches its buffer. V8 then discards all compiled
+ * code in the process that uses a typed array, and recompiles it with extra checks.
+ */
+const PIECE_BYTES = 60 * 1024;
+
+/** Loads the XXH64 hash function. This is asynchronous because it compiles WebAssembly. */
+export async function loadHash64(): Promise<Hash64> {
+  const hashes = await xxhash();
+  return (bytes, seed = 0n) => {
+    if (bytes.length <= PIECE_BYTES) return hashes.h64Raw(bytes, seed);
+    const hasher = hashes.create64(seed);
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) hasher.update(bytes.subarray(at, at + PIECE_BYTES));
+    return hasher.digest();
+  };
+}
+
+/** Any value as text, with nothing left out. */
+export function inFull(value: unknown): string {
+  return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity });
+}
+
+/** Publishes on the tracing channel with this name. */
+export function tracer<Context extends object>(name: string): Tracer<Context> {
+  const channel = tracingChannel<Context>(name);
+  return {
+    isWatched: () => channel.hasSubscribers,
+    trace: (run, context) => channel.tracePromise(run, context),
+  };
+}

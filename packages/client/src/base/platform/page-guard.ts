@@ -1,0 +1,16 @@
+/**
+ * Makes the browser ask for confirmation before the user leaves a page with changes that would be lost. The last save of
+ * an unloading page can fail, and Chromium drops one above about 100 kB (I1494).
+ */
+
+/**
+ * Returns a function that turns the confirmation on or off. The `beforeunload` listener exists only while it is on,
+ * because some browsers keep a page with such a listener out of their back/forward cache.
+ */
+export function pageGuard(): (isAtRisk: boolean) => void {
+  // Deno has the event too, where it would keep the process from ending.
+  if (!("document" in globalThis)) return () => {};
+  const page = globalThis as Partial<EventTarget>;
+  const ask = (event: Event): void => event.preventDefault();
+  return (isAtRisk) => page[isAtRisk ? "addEventListener" : "removeEventListener"]?.("beforeunload", ask);
+}

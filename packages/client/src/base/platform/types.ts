@@ -1,0 +1,28 @@
+/** Types that node.ts and web.ts share. */
+import type { Primitives } from "@kvorum/core/client";
+import type { FrameSocket, SocketError } from "./frame-socket.js";
+
+export type Hash64 = Primitives["hash64"];
+
+export interface Tracer<Context> {
+  readonly isWatched: () => boolean;
+  /** Runs `run`, and publishes its start and its end to the subscribers of the tracing channel. */
+  readonly trace: <T>(run: () => Promise<T>, context: Context) => Promise<T>;
+}
+
+export type OpenPeerSocket = (target: { readonly host: string; readonly port: number }) => FrameSocket;
+export type OpenWebSocket = (url: string, protocol: string) => StandardWebSocket;
+
+/** What the WebSockets of browsers, edge workers and the package `ws` have in common. */
+export interface StandardWebSocket {
+  binaryType: string;
+  readonly bufferedAmount?: number;
+  addEventListener(
+    type: "open" | "message" | "error" | "close",
+    listener: (event: { readonly data?: unknown; readonly error?: SocketError; readonly reason?: string }) => void,
+  ): void;
+  send(bytes: Uint8Array): void;
+  close(): void;
+  /** Closes without waiting for the other side. */
+  terminate?(): void;
+}

@@ -1,0 +1,17 @@
+/** A causal context as opaque text, as in the HTTP header `Kvorum-Context`. A program may send it through a form and get it back. */
+import { base64url, fromBase64url } from "#platform";
+import { ValidationError } from "../errors.js";
+import { withoutReadName } from "./read-names.js";
+
+const BASE64URL = /^[A-Za-z0-9_-]*$/;
+
+export const contextText: (context: Uint8Array) => string = base64url;
+
+/** Checks only the form; the cluster checks whether the context belongs to the key. @throws ValidationError if `context` is malformed. */
+export function contextBytes(context: string): Uint8Array {
+  if (typeof context === "string" && BASE64URL.test(context)) return fromBase64url(withoutReadName(context));
+  throw new ValidationError(
+    "bad-context",
+    "a context must be the unmodified string that a read or write of this key returned",
+  );
+}

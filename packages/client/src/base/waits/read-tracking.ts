@@ -1,0 +1,82 @@
+/**
+ * Detects which reads a live query's function makes, so that the client can warn of reads that the query does not watch
+ * (I1493).
+ *
+ * Browsers have no `AsyncLocalStorage`, so this uses the event loop. The function is started in a task of its own, and
+ * each response is delivered to it in another such task. Whatever runs in the microtasks of these tasks must be part of
+ * the function, so concurrent reads of other code are not attributed to it. Once the function has awaited anything
+ * else, such as a timer, its reads go unnoticed.
+ */
+import { nextTurn } from "#platform";
+import type { ItemKey } from "../key.js";
+
+/** What one request reads. A list of a whole bucket has no `key`, and a range has no `sort`. */
+export type Read = { readonly bucket: string } & Partial<ItemKey>;
+
+/**
+ * For how many rounds of microtasks a task is attributed to a live query's function. There is no event for the end of a
+ * task's microtasks, so they are counted. This is enough to list a few hundred items.
+ */
+const MICROTASKS_MAX = 4_000;
+
+/** The run of a live query's function to which the current task belongs, if any. */
+let current: Run | undefined;
+
+class Run {
+  isOver = false;
+  /** The functions that deliver finished requests to the run. They are called together in its next task. */
+  readonly due: (() => void)[] = [];
+
+  constructor(readonly onRead: (read: Read) => void) {}
+
+  /**
+   * Returns a promise with the outcome of `work`. It settles in a new task that is attributed to this run, so the code
+   * that awaits it is still tracked.
+   */
+  resumeAfter<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve) => {
+      const settled = (): void => {
+        if (this.due.push(() => resolve(work)) === 1) nextTurn(() => void runTaskOf(this));
+      };
+      work.then(settled, settled);
+    });
+  }
+}
+
+async function runTaskOf(run: Run): Promise<void> {
+  for (const resume of run.due.splice(0)) resume();
+  if (run.isOver) return;
+  current = run;
+  for (let count = 0; count < MICROTASKS_MAX; count++) {
+    await Promise.resolve();
+    if (current !== run) return;
+  }
+  current = undefined;
+}
+
+/** Runs `work`, and calls `onRead` for each read that it makes through a client. */
+export async function withReadsTracked<R>(work: () => R | Promise<R>, onRead: (read: Read) => void): Promise<R> {
+  const run = new Run(onRead);
+  await run.resumeAfter(Promise.resolve());
+  try {
+    return await work();
+  } finally {
+    run.isOver = true;
+    if (current === run) current = undefined;
+  }
+}
+
+export function isTracking(): boolean {
+  return current !== undefined;
+}
+
+/**
+ * Wraps a request, or a wait that precedes one. If a live query's function has started it, this reports `reads` to the
+ * query, and makes sure that the function is still tracked after it has awaited the result. Otherwise it returns `work`
+ * unchanged.
+ */
+export function tracked<T>(work: Promise<T>, ...reads: readonly Read[]): Promise<T> {
+  if (current === undefined) return work;
+  for (const read of reads) current.onRead(read);
+  return current.resumeAfter(work);
+}

@@ -1,0 +1,32 @@
+/** Counts the results of a find or a range. The nodes read and check each one, but send only their number. */
+import { sharedLimits } from "@kvorum/core/client";
+import { msOf } from "../base/durations.js";
+import { errorAt } from "../base/error-at.js";
+import type { CallOptions, KeysOptions } from "../options/buckets.js";
+import type { AskPage } from "./lists.js";
+
+/** The options of the list that is counted, without those for its pages. Counting stops at `limit`. */
+export type CountOptions<ListOptions> = Omit<ListOptions, "pageSize" | "cursor" | "onUnreadable" | "resolve">;
+
+/** `list.ask` may give a page's number of results in place of them. */
+export async function countOf(
+  list: { readonly place: string; readonly ask: AskPage<unknown> },
+  { limit = Infinity, signal, timeout }: CallOptions & Pick<KeysOptions, "limit">,
+): Promise<number> {
+  let count = 0;
+  try {
+    for (let cursor: string | null | undefined; cursor !== null && count + 1 <= limit;) {
+      const page = { limit: Math.min(Math.floor(limit) - count, sharedLimits.listLimitMax), cursor, isCount: true };
+      const [items, next, counted] = await list.ask(page, {
+        timeoutMs: msOf(timeout),
+        signal,
+        isNextStep: cursor !== undefined,
+      });
+      count += counted ?? items.length;
+      cursor = next;
+    }
+    return count;
+  } catch (error) {
+    throw errorAt(list.place, error);
+  }
+}

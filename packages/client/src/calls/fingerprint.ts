@@ -1,0 +1,33 @@
+/** Tells whether a live query has the same result as before. It keeps a text instead of that result, which the program may have modified since. */
+import { base64url } from "#platform";
+import { isBytes } from "../base/is-bytes.js";
+import { FoundSiblings } from "./found.js";
+import { withoutReadName } from "../base/results/read-names.js";
+
+/**
+ * Returns a text that is equal for equal data. Returns undefined if the result cannot be compared in this way: if it
+ * has a cycle, or contains a function or an instance of a class, whose hidden state could differ.
+ */
+export function fingerprintOf(result: unknown): string | undefined {
+  try {
+    return JSON.stringify(result, printable);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * The replacer for `JSON.stringify`. Plain JSON would confuse `undefined`, `NaN` and `null`, and would print every
+ * `Map` as `{}`.
+ */
+function printable(_name: string, part: unknown): unknown {
+  if (typeof part === "function") throw new TypeError("not data");
+  // Two reads of one version of a document differ in the names in their contexts, and yet are equal data.
+  if (typeof part !== "object" || part === null) return `${typeof part} ${String(withoutReadName(part))}`;
+  if (isBytes(part)) return base64url(part);
+  if (part instanceof Map || part instanceof Set) return [...part];
+  if (part instanceof Error) return part.message;
+  const prototype: unknown = Object.getPrototypeOf(part) ?? Object.prototype;
+  if (Array.isArray(part) || prototype === Object.prototype || part instanceof FoundSiblings) return part;
+  throw new TypeError("not data");
+}

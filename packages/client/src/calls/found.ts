@@ -1,0 +1,123 @@
+/**
+ * The results of reads. The type tells the program whether it must handle conflicts: one value, or a list of siblings without a `value`
+ * field.
+ */
+import type { Trace } from "@kvorum/core/client";
+import { warn } from "#platform";
+import { contextText } from "../base/results/context-text.js";
+import { KvorumError } from "../base/errors.js";
+import { shownKey } from "../base/key.js";
+import { listed, type Conflicted } from "../values/merging/conflicted.js";
+import type { Sibling } from "../base/results/read-result.js";
+import type { WriteResult } from "../port/request-options.js";
+import type { ExplainOptions } from "../options/buckets.js";
+
+/** One value: the only version, or several that a resolver merged. */
+export interface Resolved<T> {
+  readonly value: T;
+  /** The causal context of the read. A `put` or `delete` with it replaces exactly the versions that were read. */
+  readonly context: string;
+  /** The number of versions that the read found. */
+  readonly siblings: number;
+  /**
+   * When the value expires, in milliseconds since the epoch. It is absent if the value does not expire. A value that
+   * was merged from several versions expires when the last of them does.
+   */
+  readonly expires?: number;
+  /** The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none. */
+  readonly guessed?: readonly string[];
+  /** The trace of the request, if the call had the option `explain`. */
+  readonly trace?: Trace;
+}
+
+/** The result of a write. */
+export interface Written {
+  /**
+   * The causal context of this write. It covers the new version and those that it replaced, so a later `put` with it
+   * replaces exactly these.
+   */
+  readonly context: string;
+  /**
+   * The number of versions that the key has now. More than one means that there are concurrent versions, which `update`
+   * resolves.
+   */
+  readonly siblings: number;
+  /** The trace of the request, if the call had the option `explain`. */
+  readonly trace?: Trace;
+}
+
+/**
+ * Adds `expires` and `trace` to a result, if they are set. Otherwise the fields are left out, so that nearly all
+ * results have the same shape.
+ */
+export function foundValue<F extends object>(found: F, expires: number | undefined, trace: Trace | undefined): F {
+  if (expires === undefined && trace === undefined) return found;
+  return { ...found, ...(expires !== undefined && { expires }), ...(trace !== undefined && { trace }) };
+}
+
+const warnedBuckets = new Set<string>();
+
+/**
+ * Adds the field `guessed` to a result, if `resolvers.fields()` had to choose values without knowing who changed them.
+ * It also warns of that, once for each bucket.
+ */
+export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflicted<T>): Resolved<T> {
+  const { bucket } = trouble;
+  if (guessed.length === 0) return found;
+  if (warnedBuckets.size < warnedBuckets.add(bucket).size) {
+    warn(
+      "KVORUM_MERGE_GUESSED",
+      `resolvers.fields() has guessed at ${listed(guessed)} of ${shownKey(bucket, trouble)}, because the ` +
+        "versions do not record who changed it. A change may be lost: see the result's `guessed`, or use " +
+        "resolvers.threeWay(), which never guesses. (This warning is shown once per bucket.)",
+    );
+  }
+  return { ...found, guessed: guessed.map(({ path }) => path) };
+}
+
+/** All current versions, at least one. There is no `value` field; reading it in plain JavaScript throws an error. */
+export interface Siblings<T> {
+  readonly siblings: readonly Sibling<T>[];
+  readonly context: string;
+  /** The trace of the request, if the call had the option `explain`. */
+  readonly trace?: Trace;
+}
+
+export class FoundSiblings<T> implements Siblings<T> {
+  declare readonly trace?: Trace;
+
+  constructor(
+    readonly siblings: readonly Sibling<T>[],
+    readonly context: string,
+    trace: Trace | undefined,
+  ) {
+    if (trace !== undefined) this.trace = trace;
+  }
+
+  get value(): never {
+    throw new KvorumError(
+      "unresolved",
+      "this bucket has no resolver, so a read returns `siblings`, not `value`: pass a `resolve` option to the " +
+        "bucket or the call, or choose among the siblings",
+    );
+  }
+}
+
+export function foundSiblings<T>(
+  siblings: readonly Sibling<T>[],
+  context: string,
+  trace: Trace | undefined,
+): Siblings<T> {
+  return new FoundSiblings(siblings, context, trace);
+}
+
+/** If the call's option `explain` is a function, calls it with the trace. */
+export function tell({ explain }: ExplainOptions, trace: Trace | undefined): void {
+  if (trace !== undefined && typeof explain === "function") explain(trace);
+}
+
+export function writtenOf(options: ExplainOptions, { context, siblings, trace }: WriteResult): Written {
+  tell(options, trace);
+  const written = { context: contextText(context), siblings };
+  return trace === undefined ? written : { ...written, trace };
+}

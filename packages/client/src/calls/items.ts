@@ -1,0 +1,73 @@
+/**
+ * Implements collections for every kind of bucket. Each method calls the bucket's method of the same name, with the
+ * collection's key filled in.
+ */
+import { sortProblem } from "@kvorum/core/client";
+import { ValidationError } from "../base/errors.js";
+import { itemOf, type ItemKey } from "../base/key.js";
+import type { Live, LiveOptions } from "./live.js";
+import type { ChangeHandler, SubscribeOptions } from "./subscribe.js";
+import type { WatchEvent, WatchOptions } from "./watch.js";
+
+/** An entry of `putMany` or an operation of `batch` in a collection. It has a sort key, and needs no key. */
+export type OfItem<Entry> = Entry extends unknown ? Omit<Entry, "key" | "sort"> & { readonly sort: string } : never;
+
+/** The methods that watch the items of a collection for changes. Their option `prefix` applies to sort keys. */
+export interface ItemChanges<Found> {
+  watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
+  subscribe(name: string, handler: ChangeHandler<Found>, options?: Omit<SubscribeOptions, "key">): Promise<void>;
+  live<R>(read: () => R | Promise<R>, options?: Omit<LiveOptions, "key">): AsyncGenerator<Live<R>, void>;
+}
+
+/** The methods that act on one item. A collection gets each of these that its kind of bucket has. */
+const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "patch", "touch", "decide"];
+
+/**
+ * An untyped method of a bucket. The real types differ by the kind of bucket, and are declared in each collection's
+ * interface.
+ */
+type Call = (...values: unknown[]) => unknown;
+
+/**
+ * Builds the collection object for `key`. `own` has the methods that differ by the kind of bucket, such as `range`. All
+ * methods are own properties that do not use `this`, because programs spread and destructure collections.
+ */
+export function collectionOf<Collection>(bucket: object, key: string, own: Partial<Collection>): Collection {
+  const call = (name: string, ...values: unknown[]): unknown =>
+    (Reflect.get(bucket, name) as Call).apply(bucket, values);
+  const itemsOf = (entries: Iterable<Partial<ItemKey>>): ItemKey[] => Array.from(entries, (each) => itemIn(key, each));
+  // A key that is undefined by mistake must not turn this into a watch of the whole bucket.
+  const scopeOf = (options?: object): object => ({ ...options, key: key ?? "" });
+  const onOneItem = CALLS_ON_ONE_ITEM.filter((name) => name in bucket).map((name) => [
+    name,
+    async (sort: string, ...values: unknown[]) => await call(name, itemOf(key, sort), ...values),
+  ]);
+  const collection = {
+    key,
+    ...Object.fromEntries(onOneItem),
+    getMany: async (sorts: Iterable<string>, options?: object) =>
+      await call("getMany", itemsOf(Array.from(sorts, (sort) => ({ sort }))), options),
+    putMany: async (entries: Iterable<ItemKey>, options?: object) => await call("putMany", itemsOf(entries), options),
+    batch: async (operations: Iterable<ItemKey>, options?: object) => await call("batch", itemsOf(operations), options),
+    watch: (options?: object) => call("watch", scopeOf(options)),
+    subscribe: (name: string, handler: unknown, options?: object) => call("subscribe", name, handler, scopeOf(options)),
+    live: (read: unknown, options?: object) => call("live", read, scopeOf(options)),
+    ...own,
+  };
+  // React's hooks and live queries need the collection's bucket. The property is not enumerable, so a program that
+  // spreads or prints the collection does not see it.
+  return Object.defineProperty(collection, "bucket", { value: bucket }) as Collection;
+}
+
+/**
+ * Returns `entry` with the collection's `key` filled in.
+ * @throws ValidationError if the entry has no sort key or has a different key, because it could then mean another item
+ * (I436).
+ */
+function itemIn(key: string, entry: Partial<ItemKey>): ItemKey {
+  const sort = entry?.sort as string;
+  if (typeof sort !== "string") throw new ValidationError("bad-parameter", sortProblem(sort) as string);
+  if ((entry.key ?? key) !== key)
+    throw new ValidationError("bad-parameter", "an entry has another key than its collection: pass it to the bucket");
+  return { ...entry, key };
+}

@@ -1,0 +1,127 @@
+/**
+ * The *scopes* of a live query: the bucket or collection on which it was started, and those in its option `also`. The
+ * query watches each of them for changes.
+ */
+import { sharedLimits } from "@kvorum/core/client";
+import { warn } from "#platform";
+import { shownKey } from "../base/key.js";
+import { ValidationError } from "../base/errors.js";
+import type { Transport } from "../port/transport.js";
+import type { Read } from "../base/waits/read-tracking.js";
+import { nextPage, watchProblem } from "./watch.js";
+
+export interface LiveScope {
+  readonly bucket: string;
+  readonly transport: Transport;
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  /**
+   * Runs before the watch's first request. A strongly consistent bucket uses it to make sure that the bucket exists.
+   */
+  readonly prepare?: (signal: AbortSignal) => Promise<unknown>;
+}
+
+/**
+ * What a program may pass in `also`. A bucket has the method `liveScope`. A `Documents` object or a collection leads to
+ * its bucket through the field `bucket`.
+ */
+interface Handle {
+  readonly bucket?: Handle;
+  readonly key?: string;
+  liveScope?(key?: string): LiveScope;
+}
+
+/**
+ * After a change, a live query reads once more when there has been no further change for this long. A watch reports a
+ * write only once, perhaps before a quorum has it, so the read that follows directly can miss it.
+ */
+const CONFIRM_MS = 1_000;
+const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";
+
+/**
+ * Returns the query's own scope, followed by one for each bucket or collection in `also`.
+ * @throws ValidationError if `also` is not a list of those, or if a key or prefix is invalid.
+ */
+export function scopesOf(own: LiveScope, also: unknown = []): LiveScope[] {
+  if (!Array.isArray(also)) throw new ValidationError("bad-parameter", NOT_A_LIST);
+  const scopes = [own, ...(also as Handle[]).map((each) => scopeOf(each))];
+  for (const scope of scopes) {
+    const problem = watchProblem(scope);
+    if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+  }
+  return scopes;
+}
+
+function scopeOf(handle: Handle | undefined, key?: string): LiveScope {
+  if (typeof handle?.liveScope === "function") return handle.liveScope(key);
+  if (!handle?.bucket) throw new ValidationError("bad-parameter", NOT_A_LIST);
+  // A key that is undefined by mistake must not turn this into a watch of the whole bucket.
+  return scopeOf(handle.bucket, "key" in handle ? (handle.key ?? "") : key);
+}
+
+export function placeOf({ bucket, key }: Read | LiveScope): string {
+  return key === undefined ? bucket : shownKey(bucket, key);
+}
+
+/**
+ * Warns if a live query's function makes a read that none of its scopes covers, so that its result can become stale. A
+ * list of a whole bucket counts as covered if any part of that bucket is watched, because the program may know that
+ * only this part matters.
+ */
+export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void {
+  const covers = ({ bucket, key, prefix = "" }: LiveScope): boolean => {
+    if (bucket !== read.bucket || read.key === undefined) return bucket === read.bucket;
+    return key === undefined
+      ? read.key.startsWith(prefix)
+      : key === read.key && (read.sort ?? prefix).startsWith(prefix);
+  };
+  // Do not warn of an invalid key. The read itself will fail with a better error.
+  if (typeof (read.key ?? "") !== "string" || typeof (read.sort ?? "") !== "string" || scopes.some(covers)) return;
+  const own = scopes[0] as LiveScope;
+  const pairs = own.transport.state.unfollowed;
+  const pair = `${own.bucket} ${read.bucket}`;
+  if (pairs.has(pair)) return;
+  pairs.add(pair);
+  warn(
+    "KVORUM_NOT_FOLLOWED",
+    `a live query of ${placeOf(own)} reads ${placeOf(read)}, but does not follow its changes, so the result can be stale: ` +
+      "add that bucket or collection to the option also. (This warning is shown once.)",
+  );
+}
+
+export class ScopeWatch {
+  /** The watch's pending request, if there is one. This promise never rejects. */
+  asking: Promise<void> | undefined;
+  /** Whether this watch has seen a reason for the live query to read again. The query resets it. */
+  hasNews = false;
+  /** The error of the watch's last request, if it failed. The live query clears it when it handles the error. */
+  failure: { readonly error: unknown } | undefined;
+  #cursor = "";
+  #isUnconfirmed = false;
+
+  constructor(
+    readonly scope: LiveScope,
+    readonly signal: AbortSignal,
+  ) {}
+
+  /** Resolves when the next page has arrived, or its request has failed. */
+  ask(mayWait: boolean): Promise<void> {
+    return (this.asking ??= this.#next(mayWait).finally(() => (this.asking = undefined)));
+  }
+
+  async #next(mayWait: boolean): Promise<void> {
+    const { bucket, transport, key = "", prefix = "", prepare } = this.scope;
+    this.failure = undefined;
+    try {
+      if (this.#cursor === "") await prepare?.(this.signal);
+      const waitMs = !mayWait ? 0 : this.#isUnconfirmed ? CONFIRM_MS : sharedLimits.watchWaitMs;
+      const page = await nextPage(transport, { bucket, key, prefix, cursor: this.#cursor, waitMs }, this.signal);
+      this.#cursor = page.cursor;
+      const hasChanges = page.isReset || page.changes.length > 0;
+      this.hasNews ||= hasChanges || this.#isUnconfirmed;
+      this.#isUnconfirmed = hasChanges;
+    } catch (error) {
+      this.failure = { error };
+    }
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Implements live queries. A live query runs the program's read function again after each change in the buckets that it
+ * watches, and reports errors while the cluster is unreachable.
+ */
+import { ValidationError, type KvorumError } from "../base/errors.js";
+import { isOutlasted, retryPauseMs } from "../base/retryable.js";
+import { onAbort, pause } from "../base/waits/aborts.js";
+import { withReadsTracked } from "../base/waits/read-tracking.js";
+import { errorAt } from "../base/error-at.js";
+import { fingerprintOf } from "./fingerprint.js";
+import { taken } from "../options/known-options.js";
+import { placeOf, scopesOf, ScopeWatch, warnIfUnfollowed, type LiveScope } from "./live-scopes.js";
+import { checkOptions } from "../options/option-check.js";
+import type { WatchOptions } from "./watch.js";
+
+/** Any kind of bucket, or a collection. */
+export interface LiveSource {
+  live<R>(read: () => R | Promise<R>, options: LiveOptions): AsyncIterable<Live<R>>;
+}
+
+export interface LiveOptions extends Omit<WatchOptions, "cursor"> {
+  /**
+   * Further buckets or collections that the query's function reads. Any change in them also runs the function again.
+   */
+  readonly also?: readonly LiveSource[] | undefined;
+}
+
+/** The latest result of a live query. During a temporary `error`, `value` is the last good result, if there was one. */
+export type Live<R> =
+  | { readonly value: R; readonly error: undefined }
+  | { readonly value: R | undefined; readonly error: KvorumError };
+
+/**
+ * Runs a live query. `own` is the bucket on which it was started, and the options `key` and `prefix` narrow what is
+ * watched there.
+ */
+export async function* liveOf<R>(
+  own: LiveScope,
+  read: () => R | Promise<R>,
+  options: LiveOptions,
+): AsyncGenerator<Live<R>, void, undefined> {
+  checkOptions(taken("live", options));
+  const { key, prefix, also, signal } = options;
+  let scopes: LiveScope[];
+  try {
+    if (typeof read !== "function")
+      throw new ValidationError("bad-parameter", "live takes a function that reads the data");
+    scopes = scopesOf({ ...own, key, prefix }, also);
+  } catch (error) {
+    throw errorAt(own.bucket, error);
+  }
+  if (signal?.aborted === true) return;
+  // This ends the watches that are still pending when the program leaves its loop.
+  const end = new AbortController();
+  const forget = signal && onAbort(signal, () => end.abort(signal.reason));
+  try {
+    yield* resultsOf(scopes, () => withReadsTracked(read, (each) => warnIfUnfollowed(scopes, each)), end.signal);
+  } finally {
+    forget?.();
+    end.abort();
+  }
+}
+
+/**
+ * Yields the result of `read` at the start, and after each change in `scopes`. All changes that arrive during a read,
+ * or while the program is busy, together cause one further read. A result that equals the previous one is skipped.
+ */
+async function* resultsOf<R>(
+  scopes: readonly LiveScope[],
+  read: () => Promise<R>,
+  signal: AbortSignal,
+): AsyncGenerator<Live<R>, void, undefined> {
+  const watches = scopes.map((scope) => new ScopeWatch(scope, signal));
+  const isAborted = (): boolean => signal.aborted;
+  let value: R | undefined;
+  /**
+   * The fingerprint of the last result that was yielded. It is cleared when an error is yielded, so that the next
+   * result is not skipped.
+   */
+  let shown: string | undefined;
+  let isStale = true;
+  let hasWorked = false;
+  let failures = 0;
+  while (!isAborted()) {
+    // The scope that an error is attributed to: the query's own, unless the watch of another scope has failed.
+    let scope = scopes[0] as LiveScope;
+    try {
+      if (isStale) await Promise.all(watches.flatMap((each) => (each.asking ? [] : each.ask(false))));
+      else if (!watches.some((each) => each.hasNews || each.failure))
+        await Promise.race(watches.map((each) => each.ask(true)));
+      const failed = watches.find((each) => each.failure);
+      if (failed?.failure !== undefined) {
+        const { error } = failed.failure;
+        scope = failed.scope;
+        failed.failure = undefined;
+        throw error;
+      }
+      isStale ||= watches.some((each) => each.hasNews);
+      if (!isStale) continue;
+      for (const each of watches) each.hasNews = false;
+      value = await read();
+      isStale = false;
+      hasWorked = true;
+      failures = 0;
+    } catch (error) {
+      if (isAborted()) return;
+      const { hasTokenFunction, closed } = scope.transport;
+      if (!isOutlasted(error, hasTokenFunction, hasWorked)) throw errorAt(placeOf(scope), error);
+      // Report the error only if the result is already stale. If just a watch has failed, as when one member is lost,
+      // retry once first.
+      if (isStale) {
+        shown = undefined;
+        yield { value, error: errorAt(placeOf(scope), error) as KvorumError };
+        // If the loop is aborted or the client is closed meanwhile, the next request rejects.
+        await pause(retryPauseMs(error, ++failures), { signal, closed }).catch(() => {});
+      }
+      // Read again, unless the codec has rejected a stored value. Only a change can make that value valid, so wait for
+      // one.
+      isStale = error.code !== "bad-value";
+      continue;
+    }
+    const before = shown;
+    shown = fingerprintOf(value);
+    if (!isAborted() && (shown === undefined || shown !== before)) yield { value, error: undefined };
+  }
+}

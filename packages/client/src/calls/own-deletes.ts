@@ -1,0 +1,90 @@
+/**
+ * Orders a client's delete after the changes that its own editors have received before the delete. If an editor saved
+ * those changes later, the save would be concurrent with the delete, and would bring the document back (I1492).
+ */
+import { peekContext } from "@kvorum/core/client";
+import type { Key } from "../base/key.js";
+import { nodeText } from "../base/primitives.js";
+import type { DeleteOptions, WriteResult } from "../port/request-options.js";
+import { unlessPageEnds } from "../base/platform/page-end.js";
+import { contextBytes } from "../base/results/context-text.js";
+import type { Transport } from "../port/transport.js";
+import { Deadline } from "../base/waits/deadline.js";
+import { type HeldSaves, type StoredSave } from "../port/open-editors.js";
+
+/**
+ * Runs a delete of a key or of a bucket, and then resumes the editors whose saves were paused for it (`held`). They
+ * drop their earlier changes only if the delete has succeeded and left no value.
+ */
+export async function deleting<R>(
+  held: readonly HeldSaves[],
+  send: () => Promise<R>,
+  isGone: (result: R) => boolean,
+): Promise<R> {
+  let hasDeleted = false;
+  try {
+    const result = await send();
+    hasDeleted = isGone(result);
+    return result;
+  } finally {
+    for (const { release } of held) release(hasDeleted);
+  }
+}
+
+/**
+ * Waits for the editors' saves that are in flight, so that the delete which follows covers them. It waits for at most
+ * half of the delete's timeout.
+ */
+export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline): Promise<void> {
+  const half = new Deadline(deadline.timeoutMs / 2, deadline.ends);
+  await unlessPageEnds(() => half.within("write", Promise.all(held.map(({ stored }) => stored)))).catch(() => {});
+}
+
+/** Like `transport.delete`, but it first pauses the saves of this client's editors of the key. */
+export function deleteKey(
+  transport: Transport,
+  bucket: string,
+  key: Key,
+  options: DeleteOptions,
+): Promise<WriteResult> {
+  const held = transport.state.editors.holdSaves(bucket, key);
+  if (held.length === 0) return transport.delete(bucket, key, options);
+  const { signal, timeoutMs = transport.defaultTimeoutMs, w, sloppy } = options;
+  const deadline = new Deadline(timeoutMs, { signal, closed: transport.closed });
+  const saves: StoredSave[] = [];
+  let isGone = false;
+  // Also deletes a save that was in flight during the delete, provided that the save started from versions which the
+  // delete covers. It then contains nothing from other writers that the caller has not seen.
+  const deleteSave = async ({ from, context }: StoredSave): Promise<void> => {
+    if (covers(options.context, from))
+      isGone = (await transport.delete(bucket, key, { w, sloppy, context })).siblings === 0;
+  };
+  let isLate = false;
+  for (const { stored } of held)
+    void stored.then((save) => {
+      if (save === undefined) return;
+      // If this second delete fails, the save stays in conflict with the first one, like any concurrent write.
+      if (isLate) deleteSave(save).catch(() => {});
+      else saves.push(save);
+    });
+  const send = async (): Promise<WriteResult> => {
+    await afterSaves(held, deadline);
+    const result = await transport.delete(bucket, key, { ...options, timeoutMs: deadline.left("write") });
+    isGone = result.siblings === 0;
+    isLate = true;
+    for (const save of saves) if (!isGone) await deleteSave(save);
+    return result;
+  };
+  return deleting(held, send, () => isGone);
+}
+
+/**
+ * Whether a delete with `context` covers all versions of the context `read`. A delete without a context covers
+ * everything.
+ */
+function covers(context: Uint8Array | undefined, read: string): boolean {
+  if (context === undefined) return true;
+  const own = peekContext(nodeText, context);
+  const other = peekContext(nodeText, contextBytes(read));
+  return own !== undefined && (other === undefined || own.vector.dominates(other.vector));
+}

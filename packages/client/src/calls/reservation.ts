@@ -1,0 +1,73 @@
+/**
+ * A *reservation* makes other writers of some keys wait from a client's read until its following write, for up to a
+ * second. A client that has lost a race uses one, so that its next attempt is likely to succeed (decision 70).
+ */
+import { isWrite, u32At, type Operation } from "@kvorum/core/client";
+import { sha256, utf8 } from "#platform";
+import type { TransactOptions } from "../port/request-options.js";
+import type { Transport } from "../port/transport.js";
+import { DrawnKey } from "../port/drawn-key.js";
+
+export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinity" | "isNextStep">;
+
+/** The timeout of the request that releases a reservation. After this time, the reservation has expired anyway. */
+const RELEASE_TIMEOUT_MS = 1_000;
+
+export class Reservation {
+  readonly affinity: number;
+  readonly #making: "make" | "remake";
+  readonly #drawnKey = new DrawnKey();
+  /**
+   * One of the reads that made the reservation, which `release` needs. It is undefined once a write has used the
+   * reservation.
+   */
+  #unused: Operation | undefined;
+
+  /**
+   * `contested` is the name of the key on which the client has lost its race. It selects the coordinator, so all
+   * clients that lose on that key reserve at the same member, which queues them. `lost` is the reservation of the
+   * failed attempt, if it had one.
+   */
+  constructor(
+    readonly transport: Transport,
+    contested: string,
+    lost: Reservation | undefined,
+  ) {
+    // `remake` goes to the front of the member's queue. Use it only on every second attempt, or a function that is too
+    // slow to ever succeed would stay at the front, and block all others.
+    this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
+    this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
+  }
+
+  /**
+   * Returns the options for a request that is about to be sent. A request that only reads makes the reservation, and
+   * one that writes uses it.
+   */
+  naming(operations: readonly Operation[]): Naming {
+    const writes = operations.some(isWrite);
+    this.#unused = writes ? undefined : operations[0];
+    return {
+      drawnKey: this.#drawnKey,
+      reservation: writes ? "use" : this.#making,
+      affinity: this.affinity,
+      isNextStep: true,
+    };
+  }
+
+  /**
+   * Frees the reserved keys if no write has used them. It sends a mere check, because any request that uses a
+   * reservation ends it, even if its condition fails. The response is not awaited: if the request is lost, the
+   * reservation expires by itself.
+   */
+  release(): void {
+    if (this.#unused === undefined) return;
+    const options = {
+      drawnKey: this.#drawnKey,
+      reservation: "use",
+      affinity: this.affinity,
+      isNextStep: true,
+      timeoutMs: RELEASE_TIMEOUT_MS,
+    } as const;
+    this.transport.transact([{ ...this.#unused, op: "check", ifAbsent: true }], options).catch(() => {});
+  }
+}

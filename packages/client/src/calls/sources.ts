@@ -1,0 +1,157 @@
+/**
+ * Finds the *source* of a put through a schema: the stored value that the program has read and edited (I631).
+ * With the source, the put can keep the parts that the schema hides or that the program has not changed. Sources are
+ * cached by the context or version of their read.
+ */
+import { compareAge, mergeVersions, peekContext, printJson, RulesAt } from "@kvorum/core/client";
+import { utf8 } from "#platform";
+import type { Codec } from "../values/codecs/codec.js";
+import { copyWithOrigins } from "../values/codecs/edits/origins.js";
+import type { Part } from "../values/codecs/edits/rebuild.js";
+import { earlierThan, type Source } from "../values/codecs/edits/source.js";
+import { run, tried } from "../values/codecs/edits/steps.js";
+import { isList, namesIn, printOf } from "../values/codecs/edits/trees.js";
+import { schemaOf } from "../values/codecs/merge-aids.js";
+import { contextBytes } from "../base/results/context-text.js";
+import { ConditionFailedError, KvorumError, QuorumNotMetError } from "../base/errors.js";
+import { MERGING } from "../values/merging/conflicted.js";
+import { ofReads, recall } from "../values/merging/memory.js";
+import { recentRead } from "../values/merging/recent-reads.js";
+import { NO_RULES } from "../values/merging/rules.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import type { Deadline } from "../base/waits/deadline.js";
+import { encodedEdit, refuseValue, type Place } from "./values.js";
+
+/**
+ * Caches a source under `name`. Its memory use is estimated as four times the stored `bytes`, because a source also
+ * holds the decoded value and a copy of that.
+ */
+function remember(name: string, source: () => Source, bytes: number): void {
+  ofReads.remember(name, "source", source, 4 * bytes);
+}
+
+/**
+ * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them.
+ * It does nothing unless the codec has a schema. `name` is the read's context. For a register it is the version, a
+ * space, and the {@link EarlierRead.key}.
+ */
+export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
+  if (schemaOf(codec) === undefined) return;
+  const earlier = earlierThan(value, recall(name, "source")?.());
+  const source = { bytes: new Uint8Array(bytes), value, earlier };
+  remember(name, () => source, bytes.length * (1 + (earlier?.length ?? 0)));
+}
+
+/**
+ * Like `rememberSource`, for a read whose siblings are given to the program or its resolver. `chosen` is the stored
+ * form of the resolver's result, if it is known, and `value` is the decoded result.
+ */
+export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
+  if (schemaOf(codec) === undefined) return;
+  const copy = read.copy();
+  const bytes = chosen && new Uint8Array(chosen);
+  remember(read.contextText, () => sourceOf(copy, bytes, value), read.body.length);
+}
+
+/**
+ * Builds the source for a read: the stored value against which a put is encoded. With several siblings, that is
+ * `chosen`, the bytes that a resolver has picked or merged. Without `chosen`, it is their merge by the bucket's rules,
+ * so that the fields which the schema hides from the program are merged too.
+ */
+export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
+  if (versions.length < 2) return { bytes: versions[0]?.value, value };
+  const siblings = versions.toSorted((a, b) => compareAge(b, a)).map((each) => each.value);
+  if (chosen !== undefined) return { bytes: chosen, value, siblings };
+  const { kind, draft } = mergeVersions(versions, merging.merge ?? NO_RULES, MERGING);
+  return { bytes: kind === "json" && draft !== undefined ? utf8(printJson(draft)) : undefined, value, siblings };
+}
+
+export interface EarlierRead {
+  /** The context of the read, or its version if the key is a register. */
+  readonly context: string;
+  /** The key's name across all clients of the process, from `clusterKeyOf`. */
+  readonly key: string;
+  /** Reads the key's current state, from `r` replicas if that is given. */
+  readonly read: (r?: number) => Promise<ReadResult | undefined>;
+  /** Returns the bytes of the value that the program would get for `read`, such as a document's merged value. */
+  readonly shown?: (read: ReadResult) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
+}
+
+/**
+ * Encodes the value of a put that is based on an `earlier` read. With a schema, the value is encoded as an edit of what
+ * that read returned. This process may not remember the read, for example if a web form is submitted to a different
+ * server. The key is then read again, and its current value is used instead.
+ */
+export function encodedAfter<T>(
+  place: Place<T>,
+  value: T,
+  earlier: EarlierRead,
+  deadline: Deadline,
+): Uint8Array | Promise<Uint8Array> {
+  const { context, key } = earlier;
+  const ownName = `${context} ${key}`;
+  const encode = (next: T, source: Source | undefined): Uint8Array | Promise<Uint8Array> =>
+    encodedEdit(place, next, context, deadline, source);
+  const schema = schemaOf(place.codec);
+  if (schema === undefined) return encode(value, undefined);
+  const written = recall(context, "written");
+  const known = recall(context, "source")?.() ?? (written && { bytes: written }) ?? recall(ownName, "source")?.();
+  if (known !== undefined) return encode(value, known);
+  try {
+    value = copyWithOrigins(value);
+  } catch (error) {
+    refuseValue(error);
+  }
+  const kept = recentRead(context)?.read;
+  // Use the cached state only if the context covers all its versions. After a write of a document, the cache may also
+  // hold concurrent versions that the context does not cover.
+  return (kept && hasSeen(context, kept) ? Promise.resolve(kept) : readIfAllowed(earlier.read)).then(async (read) => {
+    if (read === undefined) return encode(value, undefined);
+    const isLater = read.version === undefined && !hasSeen(context, read);
+    const source = { ...sourceOf(read.copy(), await earlier.shown?.(read)), isLater };
+    const { bytes } = source;
+    const rules = RulesAt.root(read.merging.merge ?? NO_RULES);
+    if (bytes !== undefined && rules.maySum && isLater) {
+      const part = await deadline.within("codec", Promise.resolve(run(tried(() => schema.partOf(bytes)))));
+      if (part !== undefined && hidesSum(part, rules)) throw new ConditionFailedError(HIDDEN_SUM);
+    }
+    // Cache the source, because a retry with the same idempotency key must send the same bytes. The cache entry's name
+    // includes the key, so that a put which wrongly uses this context for another key does not find it.
+    remember(ownName, () => source, read.body.length);
+    return encode(value, source);
+  });
+}
+
+/**
+ * Reads the key before a put, without needing more replicas or permissions than the put does. If the read misses its
+ * quorum, it is repeated with R = 1. If the token may only write, the result is undefined.
+ */
+function readIfAllowed(read: EarlierRead["read"]): Promise<ReadResult | undefined> {
+  return read().catch((error: unknown) => {
+    if (error instanceof QuorumNotMetError) return read(1);
+    if (error instanceof KvorumError && error.code === "forbidden") return undefined;
+    throw error;
+  });
+}
+
+function hasSeen(context: string, { versions }: ReadResult): boolean {
+  const seen = peekContext(MERGING.text, contextBytes(context));
+  // An invalid context counts as covering everything, because the cluster will reject the write anyway.
+  return seen === undefined || versions.every(({ dot }) => seen.vector.covers(dot));
+}
+
+const HIDDEN_SUM =
+  "the key was written after that read, and has a sum that the schema hides or converts: read it again, or use update";
+
+/**
+ * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put would take such a
+ * counter from its source. If the source is newer than the program's read, the increments in between would then be
+ * counted twice.
+ */
+function hidesSum(part: Part, rules: RulesAt): boolean {
+  const { stored, shown } = part;
+  if (!rules.maySum || stored === undefined) return false;
+  if (rules.rule === "sum" || shown === undefined) return printOf(stored) !== printOf(shown);
+  const steps = isList(shown) ? [...shown.keys()] : namesIn(stored);
+  return steps.some((step) => hidesSum(part.below(step), rules.below(String(step))));
+}

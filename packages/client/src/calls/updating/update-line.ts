@@ -1,0 +1,126 @@
+/**
+ * The per-key queue of updates in a client. If concurrent updates of a key ran independently, they would only conflict
+ * with each other. So the queued updates share a *round*: one read, their functions one after the other, and one write.
+ *
+ * For registers and documents, the write is conditional on the key being unchanged since the read. Updates from
+ * different clients are then queued by the member that serves their reads (core's key-lines.ts).
+ */
+import { equalBytes } from "@kvorum/core/client";
+import { nextTurn } from "#platform";
+import { ConditionFailedError, ValidationError } from "../../base/errors.js";
+import { hasSort, nameOf } from "../../base/key.js";
+import type { Base } from "./target.js";
+import { UpdateBatch } from "./update-batch.js";
+import { sharedBy, type Update } from "./update.js";
+
+/**
+ * The queued updates of one key, oldest first. Updates through different bucket objects may have different value types,
+ * so they pass values to each other as bytes.
+ */
+type Line = Update<unknown>[];
+
+export class UpdateLines {
+  /** The queue of each key that has updates, by the key's name. */
+  readonly #lines = new Map<string, Line>();
+
+  update<T, Result>(update: Update<T, Result>, name = nameOf(update.target.name, update.key)): Promise<Result> {
+    const line = this.#lines.get(name);
+    if (line === undefined) void this.#run(name, [update as Update<unknown>]);
+    else line.push(update as Update<unknown>);
+    return update.result;
+  }
+
+  /** Runs one key's queued updates, round after round, until the queue is empty. Never rejects. */
+  async #run(name: string, line: Line): Promise<void> {
+    /**
+     * How many of the next rounds run only one update each, in order to find out which update a rejected write was due
+     * to.
+     */
+    let alone = 0;
+    for (let first = line[0]; first !== undefined; first = line[0]) {
+      this.#lines.set(name, line);
+      // Only the updates that are queued now take part. One that arrives during the round must see everything that was
+      // written before its call, so it waits for the next read.
+      const updates = alone-- > 0 ? [first] : sharersOf(first, line);
+      try {
+        await round(first, updates);
+      } catch (error) {
+        // If the request was rejected as invalid, for example as too large, do not fail all updates. The cause may be a
+        // reservation, and then they are retried without it. Or it may be just one of the updates, and then they are
+        // retried one by one.
+        const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
+        const yields = isRefusal && first.requests.yields?.() === true;
+        if (yields || (isRefusal && updates.length > 1)) {
+          if (!yields) alone = updates.length;
+          for (const update of updates) update.waitsFor = "turn";
+        } else recover(line, error);
+      }
+      first.requests.release?.();
+      line = line.filter(({ isOver }) => !isOver);
+    }
+    this.#lines.delete(name);
+  }
+}
+
+/**
+ * Returns the updates at the front of the queue that can share a read and a write with `first`, because they would send
+ * the same requests.
+ */
+function sharersOf(first: Update<unknown>, line: Line): Line {
+  const end = line.findIndex(
+    ({ key, requests }) =>
+      hasSort(key) !== hasSort(first.key) || requests.sharing.some((each, at) => each !== first.requests.sharing[at]),
+  );
+  return line.slice(0, end < 0 ? undefined : end);
+}
+
+async function round(first: Update<unknown>, updates: Line): Promise<void> {
+  const { requests, losses, begunMs } = first;
+  const readers = requests.runsOnce ? [first] : updates;
+  for (const update of readers) update.waitsFor = "read";
+  const lostForMs = losses === 0 ? 0 : Math.ceil(performance.now() - begunMs);
+  await change(await requests.read(first, lostForMs, sharedBy(readers)), updates);
+}
+
+async function change(base: Base, updates: Line): Promise<void> {
+  let batch = new UpdateBatch(base, true);
+  for (const update of updates) update.waitsFor = "turn";
+  for (const update of updates) {
+    if (update.isOver) continue;
+    if (batch.base.admits?.(update, batch.isEmpty) === false) break;
+    let tried = update.try(batch.held);
+    if (tried instanceof Promise) {
+      const isWaiting = (await Promise.race([tried, new Promise<void>(nextTurn)])) === undefined;
+      // If this update's function is waiting for something, write the earlier updates now. They must not be delayed,
+      // because the function may be waiting for their result.
+      if (isWaiting && !batch.isEmpty) {
+        const { held } = batch;
+        const next = (await batch.write())?.next;
+        // Stop if the key's value is not the one that was just written. During a failure, the write may have been
+        // merged with concurrent ones, which this update's function has not seen. The update then runs again after the
+        // next read.
+        if (!held || !next?.held || !equalBytes(held.bytes, next.held.bytes)) return;
+        batch = new UpdateBatch(next);
+      }
+      if (isWaiting) batch.isImmediate = false;
+      tried = await tried;
+    }
+    if (!update.isOver) batch.add(update, tried);
+  }
+  await batch.write();
+}
+
+/**
+ * Handles a failed read or write. Updates that were not part of the request stay queued. The others run again if the
+ * write's condition has failed, and otherwise fail with `error`.
+ */
+function recover(line: Line, error: unknown): void {
+  for (const update of line) {
+    if (update.isOver) continue;
+    const { waitsFor, requests } = update;
+    update.waitsFor = "turn";
+    if (waitsFor === "turn" || (waitsFor === "change" && !requests.runsOnce)) continue;
+    if (error instanceof ConditionFailedError && !requests.runsOnce) update.losses++;
+    else update.fail(error);
+  }
+}

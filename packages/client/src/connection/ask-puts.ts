@@ -1,0 +1,26 @@
+/** Sends many values in one message. `putMany` and `kvorum import` both do that (decision 36). */
+import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
+import type { ClientSession } from "./client-session.js";
+import type { CallOptions } from "../port/request-options.js";
+
+/** The largest value that is sent in a batch. Larger values gain nothing from batching. */
+export const VALUE_BYTES_MAX = 16 * 1024;
+/** A batch of this size takes no further value. */
+export const BATCH_BYTES_MAX = 256 * 1024;
+
+/**
+ * Sends a batch of puts to an owner of `partition`. The response says which values were stored, and which must be sent
+ * again as single puts. The batch is never retried as a whole, because a member cannot tell a repeated batch from a new
+ * one.
+ */
+export function askPuts(
+  session: ClientSession,
+  partition: number,
+  batch: Omit<ClientPuts, "kind" | "writer">,
+  options: CallOptions,
+): Promise<ClientPutsSaid> {
+  const message: ClientPuts = { kind: "client-puts", writer: session.writer ?? "", ...batch };
+  const accept = (answer: Message): ClientPutsSaid | undefined =>
+    answer.kind === "client-puts-said" && answer.results.length === batch.entries.length ? answer : undefined;
+  return session.ask({ message, partition, isRepeatable: false, accept }, options);
+}

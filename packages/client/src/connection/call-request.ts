@@ -1,0 +1,59 @@
+/** What a call sends, and with which options. */
+import type { Message } from "@kvorum/core/client";
+import type { RequestTrace } from "../port/trace.js";
+
+/** The message to send, where to route it, and how to recognize its response. */
+export interface CallRequest<T> {
+  readonly message: Message;
+  /** The owners of this partition are asked first. */
+  readonly partition: number;
+  /**
+   * For a put or delete of an eventually consistent key: a hash of the key. Overlapping writes with the same hash go to
+   * the same member (`OverlappingWrites`).
+   */
+  readonly writtenKey?: number | undefined;
+  /**
+   * Whether the request should go to the partition's first owner, which is usually its proposer, however busy that
+   * owner is. Writes of registers set this, and so do the reads that begin an update.
+   */
+  readonly isForProposer?: boolean;
+  /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
+  readonly isOfDocument?: boolean | undefined;
+  /**
+   * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
+   * idempotency key (I72).
+   */
+  readonly isRepeatable: boolean;
+  /**
+   * Converts the response into the call's result. Returns undefined if `message` is not a valid response to this
+   * request.
+   */
+  accept(message: Message): T | undefined;
+}
+
+/** A request (`question`) with its options, and the trace that records which members it was sent to. */
+export interface Asked<T> {
+  readonly question: CallRequest<T>;
+  readonly timeoutMs: number;
+  /** The longest that the call may take, if a slow network makes `timeoutMs` grow. See `CallOptions.limitMs`. */
+  readonly limitMs?: number | undefined;
+  /**
+   * If a read has had no response for this long, it is also sent to a second member (a hedged read). Without this
+   * option, a read is hedged when its member is found to be slower than the others.
+   */
+  readonly hedgeMs?: number | undefined;
+  readonly isImpatient?: boolean | undefined;
+  readonly isUrgent?: boolean | undefined;
+  readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
+}
+
+/**
+ * Marks a write as a possible retry, so that the coordinator checks whether an earlier attempt was applied. It also
+ * adds `afterMs` to the write's age, if that is known.
+ */
+export function repeated(message: Message, afterMs: number): Message {
+  if (message.kind !== "put" || message.operation === undefined) return message;
+  const { maybeRetry, ageMs: before = maybeRetry ? undefined : 0 } = message.operation;
+  const ageMs = before === undefined ? undefined : Math.ceil(before + afterMs);
+  return { ...message, operation: { ...message.operation, maybeRetry: true, ageMs } };
+}

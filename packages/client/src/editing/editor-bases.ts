@@ -1,0 +1,353 @@
+/**
+ * An editor's *base* is the stored state that its user's unsaved changes start from. This file builds bases, moves
+ * unsaved changes onto a newer one, and computes the write that saves them (decision 92).
+ */
+import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
+import type { MergeOptions } from "@kvorum/core/client";
+import { utf8 } from "#platform";
+import { encoded } from "../calls/values.js";
+import { copyWithOrigins } from "../values/codecs/edits/origins.js";
+import { startOf } from "../values/codecs/edits/start.js";
+import { JSON_TYPE, jsonCodec } from "../values/codecs/json-codec.js";
+import { schemaOf } from "../values/codecs/merge-aids.js";
+import { strictText } from "../values/codecs/utf8.js";
+import { ConditionFailedError } from "../base/errors.js";
+import { NO_RULES } from "../values/merging/rules.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import { rebased, refuseDraft } from "../kinds/documents/drafts.js";
+import { EditorValues } from "./editor-values.js";
+import type { Document } from "../options/documents.js";
+import { EnteredFields, type Conflict } from "./own-sides.js";
+import { editedAlone } from "../kinds/documents/refused-merge.js";
+import type { DocumentSteps, Edit } from "../kinds/documents/steps.js";
+import { shownBy, type View } from "../kinds/documents/view.js";
+
+/**
+ * A stored value with its causal context, which a write can edit. It comes from a read, or from the response to an
+ * earlier write.
+ */
+export interface Branch {
+  /** Undefined if the document is missing. */
+  readonly bytes: Uint8Array | undefined;
+  readonly context: string;
+  /** A state of the key that includes the versions which `context` covers. */
+  readonly read: ReadResult;
+  /** Set if the schema rejects the merged value of `read`. It is the single version that is shown instead. */
+  readonly alone?: View | undefined;
+  /**
+   * Set if this branch comes from a retried write that other writers had already replaced, so that `read` no longer has
+   * its version. The cluster could not tell what an edit of that version changes, and would report every difference as
+   * a conflict, even in counters. `earlier` is the last branch before it whose versions are known.
+   */
+  readonly earlier?: Branch | undefined;
+}
+
+/**
+ * The user's side of a conflict: a path at which the editor shows the user's own conflicting value. Further changes at
+ * that path are saved as edits of `branch`, which has not seen the other conflicting values, so they leave the conflict
+ * open.
+ */
+interface Side extends Pick<Conflict, "path" | "steps"> {
+  readonly branch: Branch;
+}
+
+/** The stored state that a user's unsaved changes start from. */
+export interface Base {
+  readonly branch: Branch;
+  /**
+   * The value that the user was shown: the branch's value, with the user's own value at each of `sides`. For a missing
+   * document it is `initial`, or undefined.
+   */
+  readonly shown: Uint8Array | undefined;
+  readonly sides: readonly Side[];
+  /**
+   * The conflicts that the document had in this state. Each path maps to the timestamps of its conflicting values, by
+   * which a new conflict at the same path is recognized.
+   */
+  readonly conflicts: ReadonlyMap<string, string>;
+}
+
+/**
+ * A decoded state of the key: the base and the value that the editor would have if it moved there, and what `get` would
+ * return.
+ */
+export interface Latest<T> {
+  readonly base: Base;
+  readonly value: T | undefined;
+  readonly stored: Document<T> | undefined;
+}
+
+/**
+ * An unsaved value, as it is written to the device. `edited` is its encoded form. If the schema rejects the value,
+ * `input` has it as plain JSON instead.
+ */
+export interface KeptValue {
+  readonly edited?: Uint8Array | undefined;
+  readonly input?: Uint8Array | undefined;
+}
+
+export const ANY_JSON = /* @__PURE__ */ jsonCodec(true, true);
+
+/** One write of an editor. */
+export interface Save {
+  readonly edit: Edit;
+  readonly from: Branch;
+  /**
+   * Set if the write saves only the user's changes at the path of this conflict. Other changes need a further write.
+   */
+  readonly side: Side | undefined;
+  /** The base's `shown` value with the changes that this write saves. */
+  readonly shown: Uint8Array;
+}
+
+export class EditorBases<T> {
+  readonly #entered = new EnteredFields();
+  readonly #values: EditorValues<T>;
+  /**
+   * Changes restored from the device that the editor's value cannot show, because they were made with another schema,
+   * such as that of another version of the application. They are the difference from `seen` to `written`, and are added
+   * to what is saved.
+   */
+  hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
+
+  constructor(readonly steps: DocumentSteps<T>) {
+    this.#values = new EditorValues(steps);
+  }
+
+  /**
+   * Decodes a state of the key. `before` is the editor's current base, if it has one, and tells in which conflicts the
+   * user has a value.
+   * @throws ValidationError if the value cannot be read.
+   */
+  async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
+    const { steps } = this;
+    const deadline = steps.deadline({});
+    const stored = await steps.foundOf(read, deadline);
+    const view = await steps.viewOf(read, deadline);
+    const alone = view?.only === undefined ? undefined : view;
+    const branch = { bytes: view?.bytes, context: read.contextText, read, alone };
+    const conflicts = new Map(
+      view?.questions.map(({ path, candidates }) => [path, candidates.map((each) => each.timestamp).join()]),
+    );
+    const isNew = (path: string): boolean => before?.conflicts.get(path) !== conflicts.get(path);
+    const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
+    const bytes = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
+    // Decoded values are cached by the identity of their bytes. Reusing the array keeps the value the same, including
+    // its random defaults.
+    const shown = bytes && before?.shown && equalBytes(bytes, before.shown) ? before.shown : bytes;
+    const base = { branch, shown, sides: own, conflicts };
+    return { base, value: shown && (await this.#values.decoded(shown, branch)), stored };
+  }
+
+  /**
+   * Like {@link latest}, for a state that a list editor has already decoded and shown as `value`. That value is reused.
+   */
+  async seen(read: ReadResult, value: T | undefined): Promise<Latest<T>> {
+    const latest = await this.latest(read, undefined);
+    if (value === undefined || latest.base.shown === undefined) return latest;
+    this.#values.noteDecoded(latest.base.shown, value);
+    return { ...latest, value };
+  }
+
+  /** Encodes the unsaved `value` for the store on the device. */
+  async kept({ shown, branch }: Base, value: T): Promise<KeptValue> {
+    try {
+      return { edited: this.#withHidden(await this.#values.edited(shown, branch, value), branch) };
+    } catch (error) {
+      if (schemaOf(this.steps.codec) === undefined) throw error;
+      // An invalid value is stored too, because the user may not have finished typing.
+      return { input: await encoded(ANY_JSON, value, undefined) };
+    }
+  }
+
+  /**
+   * Decodes an unsaved value from the device, which may have been written with another schema. If the current schema
+   * rejects it, this returns its plain JSON, and the error is reported when the editor tries to save it.
+   */
+  async restored({ shown, branch }: Base, { edited, input }: KeptValue, pending: Save | undefined): Promise<T> {
+    const asJson = (): T => ANY_JSON.decode((edited ?? input) as Uint8Array, ANY_JSON) as T;
+    if (edited === undefined) return asJson();
+    if (pending !== undefined) this.#entered.add(jsonOf(shown), jsonOf(pending.shown) as Json);
+    const value = await this.#values.decoded(edited, branch).catch(asJson);
+    const seen = await this.#values.completed(pending?.shown ?? shown, branch, value).catch(() => undefined);
+    const written = seen && (await this.#values.completed(edited, branch).catch(() => undefined));
+    if (seen && written && !sameJson(jsonOf(seen), jsonOf(written))) this.hidden = { seen, written };
+    return copyWithOrigins(value);
+  }
+
+  #withHidden(edited: Uint8Array, { read }: Branch): Uint8Array {
+    if (this.hidden === undefined) return edited;
+    const keepOwn: MergeOptions["decide"] = ({ steps }) => ({ value: valueAt(jsonOf(edited), steps) });
+    return rebased({ ...this.hidden, rules: read.merging.merge ?? NO_RULES }, edited, keepOwn);
+  }
+
+  /**
+   * The value to show when the editor moves to `latest`, after the user's `input` was saved as the given base. Where
+   * the schema has only normalized the input, for example by trimming it, the input stays as the user typed it.
+   */
+  afterSave({ shown, branch }: Base, input: T | undefined, latest: T | undefined): Promise<T | undefined> {
+    return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
+  }
+
+  /** The conflicts among `all` in which one of the values is the user's own, each with that value. */
+  #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
+    const shown = jsonOf(before.shown);
+    return all.flatMap((conflict) => {
+      const { path, steps } = conflict;
+      const isKept = before.sides.some((each) => each.path === path);
+      const own =
+        isKept || (isNew(path) && this.#entered.touches(conflict))
+          ? this.#entered.ownValue(conflict, shown)
+          : undefined;
+      const branch = branchAt(before, path);
+      return own && branch.bytes ? { path, steps, branch, value: own.value } : [];
+    });
+  }
+
+  /**
+   * Call it when the editor's base moves from `before` to the second argument. Fields that others have overwritten then
+   * no longer count as entered by this user.
+   */
+  moved(before: Base | undefined, { shown }: Base): void {
+    if (before?.shown && shown && !equalBytes(before.shown, shown))
+      this.#entered.replace(jsonOf(before.shown), jsonOf(shown) as Json);
+  }
+
+  /**
+   * Applies the user's changes (from `base` to `value`) to the newer base `onto`. Where a change conflicts with `onto`,
+   * the user's value stays and the path becomes a {@link Side}, so that saving it creates the conflict in the cluster.
+   *
+   * It rejects if the schema rejects a value, or if a conflict cannot be a `Side`, such as one about the order of a
+   * list.
+   */
+  async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
+    const edited = await this.#values.completed(base.shown, base.branch, value);
+    const sides: Side[] = [];
+    const bytes = await this.#rebased(base, edited, onto, ({ path, steps, order }) => {
+      if (order !== undefined || base.branch.bytes === undefined) return undefined;
+      sides.push({ path, steps, branch: branchAt(base, path) });
+      return { value: valueAt(jsonOf(edited), steps) };
+    });
+    const latest = await this.#values.decoded(bytes, onto.branch);
+    const merged = (await this.#values.withInput(value, { bytes: edited, branch: base.branch }, latest)) as T;
+    if (sides.length === 0) return { base: onto, value: merged };
+    // The paths of the conflicts refer to values with migrations and defaults applied. They are valid for the stored
+    // values only if those are the same.
+    for (const { shown, branch } of [base, onto])
+      if (!sameJson(jsonOf(shown), jsonOf(await this.#values.completed(shown as Uint8Array, branch)))) refuseDraft();
+    const old = jsonOf(base.shown);
+    const shown = changed(onto.shown as Uint8Array, sides.map(partOf.bind(null, old)));
+    const others = onto.sides.filter(({ path }) => sides.every((each) => each.path !== path));
+    return { base: { ...onto, shown, sides: [...others, ...sides] }, value: merged };
+  }
+
+  /**
+   * Whether `onto` already has all changes of `save`, so that it does not matter whether the save was stored. This is
+   * never true of a change to a counter, since applying that again changes the value.
+   */
+  async contains(onto: Base, base: Base, { shown }: Save): Promise<boolean> {
+    if (onto.branch.bytes === undefined) return false;
+    try {
+      const merged = await this.#rebased(base, await this.#values.completed(shown, base.branch), onto);
+      return sameJson(jsonOf(merged), jsonOf(await this.#values.completed(onto.shown as Uint8Array, onto.branch)));
+    } catch (error) {
+      if (error instanceof ConditionFailedError) return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Builds the next write that saves the changes from the base to `value`. Changes at a {@link Side} are saved first,
+   * each side by a write of its own.
+   * @throws ValidationError if the schema rejects the value.
+   */
+  async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
+    const source = before && (await this.#values.sourceOf(before, branch));
+    const own = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
+    const edited = this.#withHidden(own, branch);
+    const old = jsonOf(before);
+    const json = jsonOf(edited) as Json;
+    this.#entered.add(old, json);
+    const side = sides.find(({ steps }) => !sameJson(valueAt(old, steps), valueAt(json, steps)));
+    const from = side?.branch ?? branch;
+    let shown = edited;
+    let bytes = edited;
+    if (sides.length > 0) {
+      const seen = before as Uint8Array;
+      const written = from.bytes as Uint8Array;
+      if (side) shown = changed(seen, [partOf(json, side)]);
+      try {
+        bytes = rebased({ seen, written, rules: branch.read.merging.merge ?? NO_RULES }, shown);
+      } catch {
+        const stored = jsonOf(written);
+        bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
+      }
+    }
+    // A new document is written as an update of `initial`. If two users create it concurrently, their values then merge
+    // as edits of `initial`.
+    const initial = from.bytes === undefined ? before : undefined;
+    const only = from.alone && editedAlone(from.read, from.alone, bytes);
+    const action = initial ? "update" : "put";
+    const start = bytes === edited ? startOf(own)?.bytes : undefined;
+    const edit = { action, bytes, contentType: JSON_TYPE, initial, start, only, read: from.read.body } as const;
+    return { edit, from, side, shown };
+  }
+
+  /**
+   * Applies the changes from `base` to `edited` to the value of `onto`. All three values must have the schema's
+   * migrations and defaults applied, or those would look like changes by the user.
+   */
+  async #rebased(base: Base, edited: Uint8Array, onto: Base, decide?: MergeOptions["decide"]): Promise<Uint8Array> {
+    const seen = base.shown === undefined ? utf8("{}") : await this.#values.completed(base.shown, base.branch);
+    const written = await this.#values.completed(onto.shown as Uint8Array, onto.branch);
+    return rebased({ seen, written, rules: onto.branch.read.merging.merge ?? NO_RULES }, edited, decide);
+  }
+}
+
+/**
+ * The editor's base after the save was stored. `context` and `read` are the causal context and the key's state from the
+ * write's response.
+ */
+export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
+  const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));
+  const branch = { bytes: edit.bytes, context, read, earlier: isKnown ? undefined : (from.earlier ?? from) };
+  if (side === undefined) return { ...base, branch, shown };
+  const sides = base.sides.map((each) => (each === side ? { ...each, branch: branch.earlier ?? branch } : each));
+  return { ...base, shown, sides };
+}
+
+/**
+ * The branch that the user's changes must edit if `path` is in conflict: that of an existing side at this path, or else
+ * the base's own.
+ */
+function branchAt({ sides, branch }: Base, path: string): Branch {
+  return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
+}
+
+/**
+ * The conflicts in which the user may need a {@link Side}. Two kinds are left out, because an ordinary write does not
+ * resolve them by accident: a conflict with a delete of the whole document, and one about the order of a list.
+ */
+function conflictsOf(read: ReadResult, view: View): Conflict[] {
+  if (view.only !== undefined)
+    return [{ path: "", steps: [], values: read.versions.map(({ value }) => jsonOf(value)) }];
+  return (shownBy(read)?.questions ?? []).flatMap(({ path, steps, order, candidates }) => {
+    const values = candidates.map(({ value }) => value).filter((value) => path !== "" || value !== undefined);
+    return order === undefined && values.length > 1 ? { path, steps, values } : [];
+  });
+}
+
+type Answered = Pick<Conflict, "steps"> & { readonly value: Json | undefined };
+
+function partOf(whole: Json | undefined, { steps }: Side): Answered {
+  return { steps, value: valueAt(whole, steps) };
+}
+
+function changed(bytes: Uint8Array, parts: readonly Answered[]): Uint8Array {
+  return utf8(printJson(applyAnswers(jsonOf(bytes), parts) as Json, strictText.decode(bytes)));
+}
+
+export function jsonOf(bytes: Uint8Array | undefined): Json | undefined {
+  const parsed = bytes && parseJson(strictText.decode(bytes));
+  return parsed?.ok ? parsed.value : undefined;
+}

@@ -1,0 +1,269 @@
+/**
+ * The state of an editor, and the events that change it (decision 92). This file is pure: editor-driver.ts runs it.
+ *
+ * The user sees `value`, which is an edit of a stored state, the *base*. The unsaved changes are the difference between
+ * the two. Three parts of the state change independently:
+ *
+ *     footing   loading ──→ based          starting ──→ based        (the item of a list)
+ *     life      open ──→ closing ──→ last-try ──→ ended              (any of these may be skipped)
+ *     write     none ⇄ saving     none ⇄ deleting     in-doubt ──→ none, saving or deleting
+ *               any of these ──→ asking ──→ none
+ */
+import type { KvorumError } from "../base/errors.js";
+import type { Age } from "../base/waits/time.js";
+import type { Base, Save } from "./editor-bases.js";
+
+/** A save that the cluster may or may not have stored. Each attempt sends the same bytes with the same idempotency key. */
+export interface Pending {
+  readonly save: Save;
+  readonly idempotencyKey: string;
+  /** The editor's count of changes that are saved once this save has succeeded. */
+  readonly changes: number;
+  /** The time since the first attempt began. It restarts when a read of the document shows that a retry is still safe. */
+  readonly age: Age;
+  /**
+   * Set if this save was sent before the previous save had its response, because the page was about to unload. It is
+   * the idempotency key of that previous save, whose value this one edits.
+   */
+  readonly follows?: string;
+}
+
+export type Footing =
+  | { readonly name: "loading" }
+  /** The editor of a list's item is computing its base. It accepts changes, because the list has told it where they start. */
+  | { readonly name: "starting" }
+  | { readonly name: "based"; readonly base: Base };
+
+export type Life =
+  | { readonly name: "open" }
+  /** The program has closed the editor, which still saves what is left. */
+  | { readonly name: "closing" }
+  /** The client is closing. The editor makes one more attempt to save, and does not wait for an outage to end. */
+  | { readonly name: "last-try" }
+  | { readonly name: "ended"; readonly wasClosed: boolean };
+
+/** The write that may have been sent, and has no response yet. */
+export type Sent =
+  | { readonly name: "none" }
+  /** Each of the saves `ahead` was sent early, as an edit of the one before it. */
+  | { readonly name: "saving"; readonly pending: Pending; readonly ahead: readonly Pending[] }
+  /** `changes` is the count of changes that the delete covers. */
+  | { readonly name: "deleting"; readonly changes: number };
+
+/**
+ * The changes were restored from a record that may be out of date, because a write to the device had failed. Beyond
+ * `sent`, any of them may have been sent already, with an idempotency key that is lost.
+ */
+interface InDoubt {
+  readonly name: "in-doubt";
+  readonly sent: Sent;
+}
+
+export type Write =
+  | Sent
+  | InDoubt
+  /** Nothing is saved until the program answers the error `outcome-unknown`, with `saveAgain` or `discard`. */
+  | { readonly name: "asking"; readonly question: KvorumError; readonly interrupted: Sent | InDoubt };
+
+export interface EditorState<T> {
+  readonly footing: Footing;
+  readonly life: Life;
+  readonly write: Write;
+  readonly value: T | undefined;
+  /** Whether the user's last unsaved change is a delete of the document. */
+  readonly isRemoved: boolean;
+  /** `changes` counts the calls of `set` and `remove` so far, and `saved` how many of them the cluster has stored. */
+  readonly changes: number;
+  readonly saved: number;
+  /**
+   * Lets the unsaved changes move onto a document that was deleted, or onto a state of another cluster. `saveAgain`
+   * sets it, and the next write clears it.
+   */
+  readonly mayRevive: boolean;
+  /** How many deletes of this document are in progress in the same client. No save starts meanwhile. */
+  readonly holds: number;
+  /** Counts the writes and doubts that have ended without a new base. The base may move again after each. */
+  readonly releases: number;
+}
+
+export type EditorEvent<T> =
+  | { readonly kind: "starting" }
+  /** `base` is undefined if the starting state cannot be read. */
+  | { readonly kind: "started"; readonly base: Base | undefined }
+  /** Unsent changes were found on the device. Their value and base follow with `moved`. */
+  | { readonly kind: "restored"; readonly isRemoved: boolean; readonly sent: Sent; readonly isInDoubt: boolean }
+  | { readonly kind: "changed"; readonly value: T | undefined; readonly isRemoved: boolean }
+  | { readonly kind: "moved"; readonly base: Base; readonly value: T | undefined }
+  | { readonly kind: "save-begun" | "sent-ahead"; readonly pending: Pending }
+  | { readonly kind: "save-renewed"; readonly age: Age }
+  /** The pending save has certainly had no effect, or is no longer wanted. */
+  | { readonly kind: "save-dropped" }
+  | { readonly kind: "delete-begun" }
+  /** The cluster has the pending save or delete. */
+  | { readonly kind: "stored"; readonly base: Base }
+  /** The user has created and deleted the document before anything was sent. */
+  | { readonly kind: "creation-dropped" }
+  | { readonly kind: "doubt-cleared" }
+  | { readonly kind: "asked"; readonly question: KvorumError }
+  | { readonly kind: "save-again" }
+  | { readonly kind: "discarded"; readonly base: Base | undefined; readonly value: T | undefined }
+  | { readonly kind: "held" | "released" }
+  | { readonly kind: "closed" | "client-closing" | "ended" };
+
+/**
+ * A record on the device does not say how many calls of `set` it covers. So an editor that is restored from one counts
+ * two changes: change 1 is whatever may have been sent already, and change 2 is all the rest.
+ */
+export const RESTORED = { sent: 1, all: 2 };
+
+export const NONE: Sent = { name: "none" };
+const LOADING: Footing = { name: "loading" };
+
+export const FIRST_STATE: EditorState<never> = {
+  footing: LOADING,
+  life: { name: "open" },
+  write: NONE,
+  value: undefined,
+  isRemoved: false,
+  changes: 0,
+  saved: 0,
+  mayRevive: false,
+  holds: 0,
+  releases: 0,
+};
+
+type State = EditorState<unknown>;
+
+export function baseOf({ footing }: State): Base | undefined {
+  return footing.name === "based" ? footing.base : undefined;
+}
+
+export function isUnsaved({ saved, changes }: State): boolean {
+  return saved < changes;
+}
+
+export function isClosed({ life }: State): boolean {
+  return life.name === "ended" ? life.wasClosed : life.name !== "open";
+}
+
+export function hasEnded({ life }: State): boolean {
+  return life.name === "ended";
+}
+
+export function questionOf({ write }: State): KvorumError | undefined {
+  return write.name === "asking" ? write.question : undefined;
+}
+
+/** The write, apart from a question that has interrupted it. */
+export function unasked({ write }: State): Sent | InDoubt {
+  return write.name === "asking" ? write.interrupted : write;
+}
+
+export function sentOf(state: State): Sent {
+  const write = unasked(state);
+  return write.name === "in-doubt" ? write.sent : write;
+}
+
+export function pendingOf(state: State): Pending | undefined {
+  const sent = sentOf(state);
+  return sent.name === "saving" ? sent.pending : undefined;
+}
+
+/** The newest save that may have been sent. */
+export function lastPendingOf(state: State): Pending | undefined {
+  const sent = sentOf(state);
+  return sent.name === "saving" ? (sent.ahead.at(-1) ?? sent.pending) : undefined;
+}
+
+export function transition<T>(state: EditorState<T>, event: EditorEvent<T>): EditorState<T> {
+  const next = { ...state, ...changeOf(state, event) };
+  check(state.saved <= next.saved && next.saved <= next.changes, "saved changes stay saved, and were made");
+  check(next.write.name === "none" || isUnsaved(next), "a write has unsaved changes");
+  check(next.holds >= 0, "a hold is released once");
+  return next;
+}
+
+function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<EditorState<T>> {
+  const { footing, life, write, changes, holds } = state;
+  const released = { write: NONE, releases: state.releases + 1 };
+  switch (event.kind) {
+    case "starting":
+      return { footing: { name: "starting" } };
+    case "started":
+      return { footing: event.base === undefined ? LOADING : { name: "based", base: event.base } };
+    case "restored": {
+      const { isRemoved, sent, isInDoubt } = event;
+      check(changes === 0, "changes are restored before the user makes any");
+      return { changes: RESTORED.all, isRemoved, write: isInDoubt ? { name: "in-doubt", sent } : sent };
+    }
+    case "changed":
+      check(life.name === "open" && footing.name !== "loading", "only an open editor that has loaded is changed");
+      return { value: event.value, isRemoved: event.isRemoved, changes: changes + 1 };
+    case "moved":
+      // A write without a response may or may not be part of a newer state.
+      check(footing.name !== "based" || unasked(state).name === "none", "the base stays while a write is open");
+      return { footing: { name: "based", base: event.base }, value: event.value };
+    case "save-begun":
+      check(write.name === "none", "one write is open at a time");
+      return { write: { name: "saving", pending: event.pending, ahead: [] }, mayRevive: false };
+    case "sent-ahead":
+      check(write.name === "saving", "an early save follows another");
+      return { write: { ...write, ahead: [...write.ahead, event.pending] } };
+    case "save-renewed":
+      check(write.name === "saving", "a save is renewed while it is open");
+      return { write: { ...write, pending: { ...write.pending, age: event.age } } };
+    case "save-dropped":
+      check(write.name === "saving" || write.name === "none", "only a save is dropped");
+      return released;
+    case "delete-begun":
+      check(write.name === "none" || write.name === "deleting", "one write is open at a time");
+      return { write: write.name === "none" ? { name: "deleting", changes } : write, mayRevive: false };
+    case "stored": {
+      check(write.name === "saving" || write.name === "deleting", "a write is stored while it is open");
+      const [pending, ...ahead] = write.name === "saving" ? write.ahead : [];
+      const saved = savedUpTo(state, write.name === "saving" ? write.pending.changes : write.changes);
+      return {
+        ...saved,
+        footing: { name: "based", base: event.base },
+        write: pending ? { name: "saving", pending, ahead } : NONE,
+      };
+    }
+    case "creation-dropped":
+      check(write.name === "none", "nothing of a dropped creation was sent");
+      return { ...released, ...savedUpTo(state, changes) };
+    case "doubt-cleared":
+      check(write.name === "in-doubt", "a doubt is cleared once");
+      return { ...released, write: write.sent };
+    case "asked":
+      return { write: { name: "asking", question: event.question, interrupted: unasked(state) } };
+    case "save-again":
+      check(write.name === "asking", "only a question is answered");
+      return { ...released, mayRevive: true };
+    case "discarded": {
+      const { base, value } = event;
+      const without = footing.name === "starting" ? footing : LOADING;
+      return { ...released, ...savedUpTo(state, changes), value, footing: base ? { name: "based", base } : without };
+    }
+    case "held":
+      return { holds: holds + 1 };
+    case "released":
+      return { holds: holds - 1 };
+    case "closed":
+      return {
+        life: life.name === "open" ? { name: "closing" } : life.name === "ended" ? { ...life, wasClosed: true } : life,
+      };
+    case "client-closing":
+      return { life: life.name === "ended" ? life : { name: "last-try" } };
+    case "ended":
+      return { life: { name: "ended", wasClosed: isClosed(state) } };
+  }
+}
+
+function savedUpTo({ changes, isRemoved }: State, saved: number): Pick<State, "saved" | "isRemoved"> {
+  return { saved, isRemoved: isRemoved && saved < changes };
+}
+
+/** Unlike core's `assert`, this does not end a node that runs in the same process. */
+function check(condition: boolean, invariant: string): asserts condition {
+  if (!condition) throw new Error(`a bug in Kvorum's editor has broken this rule: ${invariant}`);
+}

@@ -1,0 +1,90 @@
+/** Converts between an editor's values and their stored form, which differ if the documents have a schema. */
+import { ALL_BELOW } from "../values/codecs/edits/defaults.js";
+import { withInput } from "../values/codecs/edits/input.js";
+import { copyWithOrigins } from "../values/codecs/edits/origins.js";
+import type { Source } from "../values/codecs/edits/source.js";
+import { JSON_TYPE } from "../values/codecs/json-codec.js";
+import { schemaOf } from "../values/codecs/merge-aids.js";
+import { readWith } from "../values/codecs/rounded.js";
+import type { DocumentSteps } from "../kinds/documents/steps.js";
+
+/** The read or write that a stored value comes from. Only its causal context is needed here. */
+interface Branch {
+  readonly context: string;
+}
+
+/**
+ * An edit stores the schema's defaults only for the paths that it is given, normally those of merge rules and indexes.
+ * This gives it every path.
+ */
+const everyPath: Source["pointers"] = async () => [ALL_BELOW];
+
+export class EditorValues<T> {
+  /**
+   * Caches decoded values by the identity of their bytes. Decoding again would generate new random defaults, which
+   * would look like changes by the user.
+   */
+  readonly #decoded = new WeakMap<Uint8Array, T>();
+
+  constructor(private readonly steps: DocumentSteps<T>) {}
+
+  /** Decodes a stored value. The result is cached, so copy it before you pass it to the program. */
+  async decoded(bytes: Uint8Array, { context }: Branch): Promise<T> {
+    if (this.#decoded.has(bytes)) return this.#decoded.get(bytes) as T;
+    const value = await this.steps.decoded(
+      { bytes, contentType: JSON_TYPE, version: context },
+      this.steps.deadline({}),
+    );
+    this.#decoded.set(bytes, value);
+    return value;
+  }
+
+  /** Caches a value that was decoded from `bytes` elsewhere, and that the program has already seen. */
+  noteDecoded(bytes: Uint8Array, value: T): void {
+    this.#decoded.set(bytes, value);
+  }
+
+  /** Describes `bytes` as the starting point of an edit, for the codec. */
+  async sourceOf(bytes: Uint8Array, branch: Branch): Promise<Source> {
+    return schemaOf(this.steps.codec) === undefined ? { bytes } : { bytes, value: await this.decoded(bytes, branch) };
+  }
+
+  /**
+   * Encodes a value with its migrations applied and all its defaults filled in. The value is `edited`, an edit of
+   * `bytes`, if that is given, and otherwise `bytes` itself.
+   */
+  async completed(bytes: Uint8Array | undefined, branch: Branch, ...edited: [] | [T]): Promise<Uint8Array> {
+    if (edited.length === 1) return this.edited(bytes, branch, edited[0], everyPath);
+    if (schemaOf(this.steps.codec) === undefined) return bytes as Uint8Array;
+    return this.edited(bytes, branch, await this.decoded(bytes as Uint8Array, branch), everyPath);
+  }
+
+  /** Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. */
+  async edited(
+    bytes: Uint8Array | undefined,
+    branch: Branch,
+    value: T,
+    pointers?: Source["pointers"],
+  ): Promise<Uint8Array> {
+    const schema = schemaOf(this.steps.codec);
+    if (schema === undefined || bytes === undefined)
+      return this.steps.encoded(value, branch.context, this.steps.deadline({}));
+    // Encoding may be asynchronous, and the program may modify its value meanwhile.
+    const next = copyWithOrigins(value);
+    return schema.edit(next, { bytes, value: await this.decoded(bytes, branch), pointers }, readWith(branch.context));
+  }
+
+  /**
+   * Returns a copy of `latest` that keeps the user's `input` wherever the schema has only normalized it, for example by
+   * trimming a text. `saved` is what was stored for that input.
+   */
+  async withInput(
+    input: T | undefined,
+    saved: { readonly bytes: Uint8Array; readonly branch: Branch } | undefined,
+    latest: T | undefined,
+  ): Promise<T | undefined> {
+    const copy = copyWithOrigins(latest);
+    if (saved === undefined || latest === undefined || schemaOf(this.steps.codec) === undefined) return copy;
+    return withInput(input, await this.decoded(saved.bytes, saved.branch), copy) as T;
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * The editor of one document, which saves a user's changes in the background (docs/guide/browsers.md, decision 92). This
+ * is its public face. editor-state.ts has its states, and editor-driver.ts runs them. A list editor has an `Editor` for
+ * each item that the user changes.
+ */
+import { msOf, type Duration } from "../base/durations.js";
+import type { KvorumError } from "../base/errors.js";
+import { itemKeyOf, type Key } from "../base/key.js";
+import { markRaw } from "../base/reactivity.js";
+import type { DocumentSteps } from "../kinds/documents/steps.js";
+import type { Document } from "../options/documents.js";
+import { EditorDriver, type Attachment } from "./editor-driver.js";
+import { Following } from "./following.js";
+import { Copies } from "./offline/copies.js";
+import { LocalData } from "./offline/local-data.js";
+import type { Adopted, Owned } from "./offline/outbox.js";
+
+export interface EditorOptions {
+  /**
+   * Called when a property of the editor may have changed. Render a new `value` before the user's next input. Otherwise
+   * that input is based on the old value, and undoes the change.
+   */
+  readonly onChange?: (() => void) | undefined;
+  /** How long changes are collected before they are saved (default 300 ms). */
+  readonly delay?: Duration | undefined;
+}
+
+const DELAY_MS = 300;
+
+/**
+ * Saves a user's changes to a document in the background, and merges in the changes of others. Create it with
+ * `documents.edit(key)`, and close it when the user leaves.
+ */
+export class Editor<T> {
+  static {
+    markRaw(this);
+  }
+
+  readonly #driver: EditorDriver<T>;
+
+  /** @internal */
+  constructor(steps: DocumentSteps<T>, key: Key, { delay, onChange }: EditorOptions, attachment?: Attachment<T>) {
+    this.#driver = new EditorDriver(steps, key, msOf(delay ?? DELAY_MS, "delay"), () => tell(onChange), attachment);
+  }
+
+  /**
+   * @internal Sends unsent changes from the device that no open editor shows. It creates a background editor for them,
+   * and closes it at once, so that it ends when they are saved.
+   */
+  static deliver<T>(steps: DocumentSteps<T>, owned: Owned): void {
+    const { key } = owned.waiting as Adopted;
+    const { device } = LocalData.of(steps.transport) as LocalData;
+    const { key: name, sort = "" } = itemKeyOf(key);
+    const copies = new Copies(device, steps.name, name, () => {});
+    copies.close();
+    const following = new Following(steps as DocumentSteps<unknown>, key, (read) => copies.keep(sort, read));
+    new Editor(steps, key, {}, { following, copies, from: owned }).close().catch(() => {});
+  }
+
+  /**
+   * @internal Resolves when the editor has loaded its starting state, from the device or from its list. It does not
+   * wait for the cluster.
+   */
+  get opened(): Promise<void> {
+    return this.#driver.opened;
+  }
+
+  /**
+   * The value to show: the document with this editor's changes. For a missing document it is `initial`. Undefined while
+   * loading.
+   */
+  get value(): T | undefined {
+    return this.#driver.draft.state.value;
+  }
+
+  /** The document as it was last read. To resolve its conflicts (`questions`), pass its `context` to `decide`. */
+  get stored(): Document<T> | undefined {
+    return this.#driver.draft.latest?.stored;
+  }
+
+  get status(): "loading" | "unsaved" | "saved" {
+    const { state, isUnsaved } = this.#driver.draft;
+    return state.footing.name === "loading" ? "loading" : isUnsaved ? "unsaved" : "saved";
+  }
+
+  /** Whether every change is stored in the cluster, or with the option `offline` on this device, so that a reload loses nothing. */
+  get isKept(): boolean {
+    return this.#driver.draft.isKept;
+  }
+
+  /** @internal Whether the document is missing as this user sees it, that is, with their unsaved changes applied. */
+  get isMissing(): boolean {
+    const { state, base, isUnsaved } = this.#driver.draft;
+    return isUnsaved ? state.isRemoved : base?.branch.bytes === undefined;
+  }
+
+  /**
+   * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only after the
+   * next `set`. Your program must act only on the code `outcome-unknown`, which stays until you call `saveAgain` or
+   * `discard`.
+   */
+  get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
+    return this.#driver.error;
+  }
+
+  /** Replaces `value` at once, and saves it after the delay. @throws ValidationError while the editor is loading, or if it is closed. */
+  set(value: T): void {
+    this.#driver.change(value, false);
+  }
+
+  /**
+   * @internal Deletes the versions of the document that the user has seen. A concurrent change by someone else stays.
+   */
+  remove(): void {
+    this.#driver.change(undefined, true);
+  }
+
+  /**
+   * Saves at once, and resolves when all changes so far are stored in the cluster. During an outage it keeps waiting.
+   * If a save fails for any other reason, it rejects with that error.
+   */
+  flush(): Promise<void> {
+    return this.#driver.flush();
+  }
+
+  /**
+   * Call it after the error `outcome-unknown`, to save all unsaved changes as a new write. If the earlier save was
+   * stored after all, its changes are applied twice.
+   */
+  saveAgain(): void {
+    this.#driver.saveAgain();
+  }
+
+  /**
+   * Drops all unsaved changes, and continues from the stored document. A save that was already sent may still take
+   * effect.
+   */
+  discard(): void {
+    this.#driver.discard();
+  }
+
+  /**
+   * Stops reading, and saves the remaining changes as `flush` does. You cannot use the editor afterwards, even if this
+   * rejects. With the option `offline`, it does not wait for an outage to end once the changes are stored on the
+   * device: the client sends them later.
+   */
+  close(): Promise<void> {
+    return this.#driver.close();
+  }
+}
+
+export function tell(onChange: EditorOptions["onChange"]): void {
+  try {
+    onChange?.();
+  } catch (error) {
+    // Throw the callback's error outside the editor's loop, so that the program sees it and saving continues.
+    queueMicrotask(() => {
+      throw error;
+    });
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Tracks the newest known state of an editor's document. The responses of a watch include the state, so a change by
+ * someone else costs no extra read (I1253).
+ */
+import { equalBytes } from "@kvorum/core/client";
+import { itemKeyOf, type Key } from "../base/key.js";
+import type { ReadOptions } from "../options/buckets.js";
+import { LocalData } from "./offline/local-data.js";
+import { ReadResult } from "../base/results/read-result.js";
+import { Age } from "../base/waits/time.js";
+import type { DocumentSteps } from "../kinds/documents/steps.js";
+import { Watching } from "./watching.js";
+
+export class Following {
+  newest: ReadResult | undefined;
+  /** Whether `newest` has come from the cluster, and not from the copy on the device. */
+  isConfirmed = false;
+  /** Whether the cluster may have a newer state that the watch will not report, so that the document must be read. */
+  isStale = true;
+  /** Called when `newest` or `error` may have changed. */
+  changed: () => void = () => {};
+  #watching: Watching | undefined;
+  #hasOwnWatch = false;
+  #readAge: Age | undefined;
+
+  /**
+   * `keep` is called with each new state, to copy it to the device. `shared` is the watch of a list editor, which
+   * passes this document's changes to {@link offer}.
+   */
+  constructor(
+    readonly steps: DocumentSteps<unknown>,
+    readonly key: Key,
+    private readonly keep?: (read: ReadResult) => void,
+    shared?: Watching,
+  ) {
+    this.#watching = shared;
+  }
+
+  /**
+   * The error of the document's own watch, while changes do not arrive. A successful read or save clears it, until the
+   * watch fails again.
+   */
+  get error(): Error | undefined {
+    return this.#hasOwnWatch ? this.#watching?.error : undefined;
+  }
+
+  /** The time since a read or the watch last confirmed that `newest` is current. */
+  get ageMs(): number {
+    return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);
+  }
+
+  /** Whether the cluster can be reached, as far as is known. */
+  get isLive(): boolean {
+    return this.#watching?.isLive === true;
+  }
+
+  /** Follows the document with a watch of its own. */
+  run(signal: AbortSignal): Promise<void> {
+    const { sort = "" } = itemKeyOf(this.key);
+    this.#watching = new Watching(this.steps, this.key, () => this.changed());
+    this.#hasOwnWatch = true;
+    return this.#watching.run(signal, async (page) => {
+      this.isStale ||= page.isReset;
+      for (const change of page.changes) if ((change.sort ?? "") === sort) this.offer(change.read, false);
+      if (this.isStale) await this.read({ signal });
+    });
+  }
+
+  async read(options: ReadOptions = {}): Promise<ReadResult> {
+    const before = this.newest;
+    const age = new Age();
+    const read = await this.steps.read(this.key, options, this.steps.deadline(options));
+    LocalData.of(this.steps.transport)?.device.noteReached();
+    // If a primary replica has responded, the watch will report any write that it still lacks. A response from
+    // fallbacks alone may be out of date, so the read must be repeated.
+    this.isStale = read.quorum.fallbacks >= read.quorum.received;
+    this.#readAge = age;
+    this.#noteResponse();
+    this.offer(read, this.newest === before);
+    return this.newest as ReadResult;
+  }
+
+  /** Takes `after`, the key's state from the response to a save. */
+  wrote(after: ReadResult): void {
+    this.#noteResponse();
+    this.offer(after, true);
+  }
+
+  /** Takes a state from the device, unless a state from the cluster or a newer one is already known. */
+  restore(read: ReadResult): void {
+    if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
+    this.newest = read;
+    this.changed();
+  }
+
+  /**
+   * Takes a state from the cluster as `newest`, unless it is older. The responses of the watch, of reads and of saves
+   * can arrive in any order, so vector clocks decide:
+   * - A state that is already known, or older than the known one, is ignored.
+   * - A state that is concurrent with the known one, or empty, is ambiguous. Either its replica is behind, or the key
+   *   was deleted and garbage collected, and perhaps created again. It is taken only if `isLatest`, which says that it
+   *   was requested after the known state had arrived. Otherwise the document must be read again.
+   * - A state from the device is replaced by any state from the cluster, which may have been restored from a backup
+   *   since.
+   */
+  offer(read: ReadResult, isLatest: boolean): void {
+    const known = this.newest;
+    const wasConfirmed = this.isConfirmed;
+    this.isConfirmed = true;
+    if (known !== undefined && wasConfirmed) {
+      const isLater = read.vector.dominates(known.vector);
+      const isEarlier = known.vector.dominates(read.vector);
+      // Equal clocks mean the same state, unless a version has expired, which removes it without a write.
+      if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
+      if (!isLater && isEarlier && !read.vector.isEmpty) return;
+      if (!isLater && !isLatest) return void (this.isStale = true);
+    } else if (known !== undefined && isSameState(known, read)) return;
+    this.newest = read.copy();
+    this.keep?.(this.newest);
+    this.changed();
+  }
+
+  #noteResponse(): void {
+    if (this.#hasOwnWatch) (this.#watching as Watching).error = undefined;
+  }
+}
+
+/**
+ * Makes up the state of a key that was never written. Without `settings`, the bucket's merge rules are taken to be
+ * those that the program has declared.
+ */
+export function missingState(
+  { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,
+  settings: string = JSON.stringify({ merge: options.merge }),
+): ReadResult {
+  const read = ReadResult.of(transport.primitives.text, new Uint8Array(), "", settings);
+  const device = LocalData.of(transport)?.device;
+  return device?.restored(read, device.owner.cluster) ?? read;
+}
+
+/**
+ * Whether two states are the same, and from the same cluster. Each cluster seals contexts with its own secret, so equal
+ * contexts come from one cluster. An empty context proves nothing.
+ */
+function isSameState(a: ReadResult, b: ReadResult): boolean {
+  return (
+    a.contextText !== "" && a.contextText === b.contextText && a.settings === b.settings && equalBytes(a.body, b.body)
+  );
+}

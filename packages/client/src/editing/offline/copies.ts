@@ -1,0 +1,169 @@
+/**
+ * The copies on the device of the documents under one key, which a page shows until it reaches the cluster. They are
+ * only a cache, so any tab may overwrite them.
+ */
+import { ValidationError } from "../../base/errors.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import type { Device } from "./device.js";
+import { keyOf, UnreadableRecord, type Copy } from "./records.js";
+
+export class Copies {
+  /** The error of the last read or write of the store, if that has failed. */
+  error: Error | undefined;
+  readonly #generation: number;
+  /** The states that still have to be written, by sort key. Undefined means that the copy must be removed. */
+  readonly #due = new Map<string, ReadResult | undefined>();
+  /** All copies that the store should have, so that they can be written again. */
+  readonly #all = new Map<string, ReadResult>();
+  #isComplete = false;
+  readonly #stopRewriting: () => void;
+  #writing: Promise<void> | undefined;
+  /** The keys of copies that cannot be read. */
+  readonly #damaged = new Set<string>();
+  #isCompleteDue = false;
+  readonly #retry = (): void => this.#start();
+
+  constructor(
+    private readonly device: Device,
+    private readonly bucket: string,
+    private readonly key: string,
+    private readonly changed: () => void,
+  ) {
+    this.#generation = device.generation;
+    this.#stopRewriting = device.onCleared(() => {
+      for (const [sort, read] of this.#all) this.#due.set(sort, read);
+      this.#isCompleteDue = this.#isComplete;
+      this.#start();
+    });
+  }
+
+  /** Call it when nothing shows these copies any more. Writes still go on, but lost copies are not written again. */
+  close(): void {
+    this.#stopRewriting();
+  }
+
+  /**
+   * Loads the copy of one item, or without `sort` those of all items. It never rejects. `isComplete` says that a list
+   * editor has copied the whole collection, so that a document without a copy did not exist at that time.
+   */
+  async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
+    const { device, bucket, key } = this;
+    try {
+      const [mark, found] = await Promise.all([
+        device.get(this.#listKey),
+        sort === undefined
+          ? device.entries(keyOf("copy", bucket, key))
+          : device.entry(this.#keyOf(sort)).then((entry) => [entry]),
+      ]);
+      const copies = found.flatMap(([at, bytes]) => (bytes && this.#decoded(bytes, at)) ?? []);
+      for (const copy of copies) if (!this.#all.has(copy.sort)) this.#all.set(copy.sort, copy.read);
+      this.#isComplete ||= mark !== undefined && sort === undefined && this.#damaged.size === 0;
+      return { copies, isComplete: mark !== undefined && (sort === undefined || this.#damaged.size === 0) };
+    } catch (error) {
+      this.error = error as Error;
+      device.retryLater(this.#retry);
+      return { copies: [], isComplete: false };
+    }
+  }
+
+  keep(sort: string, read: ReadResult | undefined): void {
+    this.#due.set(sort, read);
+    if (read === undefined) this.#all.delete(sort);
+    else this.#all.set(sort, read);
+    this.#start();
+  }
+
+  /**
+   * Records that the copies are complete. Call it after the whole collection was read, and each item passed to
+   * {@link keep}.
+   */
+  complete(): void {
+    this.#isComplete = this.#isCompleteDue = true;
+    this.#start();
+  }
+
+  /** Resolves when all writes so far have succeeded or failed. */
+  async settled(): Promise<void> {
+    await this.#writing;
+  }
+
+  get #listKey(): string {
+    return `${keyOf("list", this.bucket, this.key)}all`;
+  }
+
+  #keyOf(sort: string): string {
+    return `${keyOf("copy", this.bucket, this.key, sort)}last`;
+  }
+
+  #decoded(bytes: Uint8Array, key: string): Copy | undefined {
+    try {
+      const copy = this.device.records.copy(bytes);
+      this.device.restored(copy.read, copy.cluster);
+      return copy;
+    } catch (error) {
+      if (!(error instanceof UnreadableRecord)) throw error;
+      this.#damaged.add(key);
+      this.error = new ValidationError(
+        "bad-value",
+        `a document's local copy ${error.message}, and is left out until the cluster is reached`,
+      );
+      return undefined;
+    }
+  }
+
+  #start(): void {
+    this.#writing ??= this.device.track(this.#writeAll());
+  }
+
+  async #writeAll(): Promise<void> {
+    // Wait for a microtask, so that all changes from one response of the watch are written together.
+    await Promise.resolve();
+    const failed = new Map<string, ReadResult | undefined>();
+    let error: Error | undefined;
+    while (this.device.mayWrite(this.#generation)) {
+      const due = [...this.#due];
+      this.#due.clear();
+      for (const [at, end] of (await Promise.allSettled(due.map((each) => this.#write(...each)))).entries()) {
+        const [sort, read] = due[at] as (typeof due)[number];
+        failed.delete(sort);
+        if (end.status === "fulfilled") continue;
+        failed.set(sort, read);
+        error = end.reason as Error;
+      }
+      if (this.#due.size > 0) continue;
+      if (!this.#isCompleteDue || error !== undefined) break;
+      await this.#writeMark().catch((cause: Error) => (error = cause));
+    }
+    for (const [sort, read] of failed) this.#due.set(sort, read);
+    if (error !== undefined) this.device.retryLater(this.#retry);
+    this.#writing = undefined;
+    if (error?.message === this.error?.message) return;
+    this.error = error;
+    this.changed();
+  }
+
+  async #write(sort: string, read: ReadResult | undefined): Promise<void> {
+    const { device } = this;
+    const key = this.#keyOf(sort);
+    await (read
+      ? device.put(key, device.records.ofCopy({ sort, read, cluster: device.clusterOf(read) }))
+      : device.delete(key));
+    this.#damaged.delete(key);
+  }
+
+  /**
+   * Writes the entry which says that the whole collection is copied. Damaged copies that were not overwritten are
+   * removed first.
+   */
+  async #writeMark(): Promise<void> {
+    const { device } = this;
+    const { clears } = device;
+    await Promise.all([...this.#damaged].map((key) => device.delete(key)));
+    this.#damaged.clear();
+    if (clears !== device.clears) return;
+    await device.put(this.#listKey, device.records.ofOwner({}));
+    // A mark that has outlasted its copies would show an empty list as saved.
+    if (clears === device.clears) this.#isCompleteDue = false;
+    else await device.delete(this.#listKey);
+  }
+}

@@ -1,0 +1,303 @@
+/**
+ * A client's access to its offline store. It tracks which cluster and user the data belongs to, limits concurrent
+ * calls, and gives their errors the code `storage-failed`.
+ */
+import { randomUUID } from "#platform";
+import type { Tokens } from "../../connection/tokens.js";
+import { KvorumError, reasonOf } from "../../base/errors.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import type { Transport } from "../../port/transport.js";
+import { now } from "../../base/waits/time.js";
+import { type Locks } from "./locks.js";
+import { OWNER_KEY, Records, TRUST_KEYS, type Owner, DATA_KEYS } from "./records.js";
+import { ENTRIES, type Entry, type OfflineStore, type OwnStore } from "../../base/offline-store.js";
+import { UserStores } from "./user-stores.js";
+import { SharedStore, type Listener, type StoreEvent } from "./shared-store.js";
+
+/** The least time before a failed write to the store is retried. */
+const RETRY_MS = 5_000;
+const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
+
+export class Device {
+  readonly records: Records;
+  /** Counts the calls of `erase`. An editor that was opened in an earlier generation writes nothing more to the store. */
+  generation = 0;
+  /** Counts how often the store has lost its keys. What was written before the last time is gone. */
+  clears = 0;
+  /** Called when another client erases the store, or wants changes discarded. Never rejects. */
+  onRequest: (event: Exclude<StoreEvent, { kind: "cleared" }>) => Promise<void> = async () => {};
+  /**
+   * The cluster and the user that the data belongs to. It is read from the store at first, and updated when this client
+   * reaches the cluster.
+   */
+  owner: Owner = {};
+  readonly #shared: SharedStore;
+  readonly #rewrites = new Set<() => void>();
+  /** Set once another client has erased this user's data. This one then stores nothing any more. */
+  #isSignedOut = false;
+  /** When the last write to the store has ended, by the device's clock. */
+  #wroteAtMs = 0;
+  readonly #users: UserStores | undefined;
+  #storedOwner: Owner | undefined;
+  #storingOwner: Promise<void> | undefined;
+  #trust: Promise<string> | undefined;
+  /** For each state that was loaded from the store, the ID of the cluster that it was originally read from. */
+  readonly #clusters = new WeakMap<ReadResult, string | undefined>();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #waiting: (() => void)[] = [];
+  #calls = 0;
+  readonly #retries = new Set<() => void>();
+  #failedMs = 0;
+
+  readonly #hear: Listener = async (event) => {
+    if (event.kind === "cleared") return this.#noteCleared();
+    if (event.part === (await this.#part().catch(() => undefined))) await this.onRequest(event);
+  };
+
+  constructor(
+    option: string | OfflineStore,
+    readonly transport: Transport,
+    tokens?: Tokens,
+  ) {
+    this.#shared = SharedStore.of(option);
+    this.#shared.join(this.#hear);
+    this.records = new Records(transport.primitives);
+    this.#users = tokens && new UserStores(this.#shared.store, this.records, tokens, transport.closed);
+  }
+
+  /**
+   * Reads which cluster and user the store belongs to. It never rejects, because the editors report a store that fails.
+   */
+  async open(): Promise<void> {
+    try {
+      const bytes = await this.get(OWNER_KEY);
+      // The cluster may have responded while the store was waiting for the client's first token.
+      if (bytes !== undefined && this.owner.cluster === undefined)
+        this.owner = this.#storedOwner = this.records.owner(bytes);
+    } catch {
+      // Nothing is lost without this entry, because each record of unsent changes also names its cluster and user.
+    }
+  }
+
+  /** Whether an editor that was opened in this generation may still write. */
+  mayWrite(generation: number): boolean {
+    return generation === this.generation && !this.#isSignedOut;
+  }
+
+  /** Has `rewrite` called each time the store has lost its keys, until the returned function is called. */
+  onCleared(rewrite: () => void): () => void {
+    this.#rewrites.add(rewrite);
+    return () => void this.#rewrites.delete(rewrite);
+  }
+
+  /**
+   * Call it when the cluster has responded. The client then knows the cluster's ID and its own user, and updates
+   * `owner`.
+   */
+  noteReached(): void {
+    const { cluster, user = null } = this.transport;
+    if (cluster !== this.owner.cluster || user !== this.owner.user) this.owner = { cluster, user };
+  }
+
+  /**
+   * Notes that `read` was loaded from the store, and originally came from `cluster`, which may not be the one that this
+   * client reaches.
+   */
+  restored(read: ReadResult, cluster: string | undefined): ReadResult {
+    this.#clusters.set(read, cluster);
+    return read;
+  }
+
+  /**
+   * The ID of the cluster that a state came from. Undefined for a document that was created before any client of this
+   * store had reached a cluster.
+   */
+  clusterOf(read: ReadResult): string | undefined {
+    return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    return (await this.#call((store) => store.get(key))) ?? undefined;
+  }
+
+  keys(prefix: string): Promise<readonly string[]> {
+    return this.#call((store) => store.keys(prefix));
+  }
+
+  async entries(prefix: string): Promise<readonly Entry[]> {
+    if (this.#shared.store[ENTRIES] !== undefined) return this.#call(async (store) => store[ENTRIES]?.(prefix) ?? []);
+    return Promise.all((await this.keys(prefix)).map((key) => this.entry(key)));
+  }
+
+  async entry(key: string): Promise<Entry> {
+    return [key, await this.get(key)];
+  }
+
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const { generation } = this;
+    while (this.#storedOwner !== this.owner && this.mayWrite(generation))
+      await (this.#storingOwner ??= this.#storeOwner());
+    if (this.mayWrite(generation)) await this.#write(key, bytes);
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#call((store) => store.delete(key));
+  }
+
+  /** False in a page without Web Locks, where every call on the store fails. */
+  get isUsable(): boolean {
+    return this.#shared.locks !== undefined;
+  }
+
+  /** @throws KvorumError in a page without Web Locks. */
+  get locks(): Locks {
+    return this.#shared.locks ?? refuse(new Error(NO_LOCKS));
+  }
+
+  /**
+   * Returns the store's trust key, and creates one if there is none. Records of unsent changes name this key, and count
+   * as up to date only while it exists (keeper.ts).
+   */
+  trust(): Promise<string> {
+    const found = async (): Promise<string> => {
+      const [known] = await this.keys(TRUST_KEYS);
+      const key = known ?? TRUST_KEYS + randomUUID();
+      if (known === undefined) await this.put(key, this.records.ofOwner({}));
+      return key;
+    };
+    return (this.#trust ??= found().catch((error: unknown) => {
+      this.#trust = undefined;
+      throw error;
+    }));
+  }
+
+  async distrust(key: string): Promise<void> {
+    await this.delete(key);
+    this.#trust = undefined;
+  }
+
+  /** Registers a function to call later, after a call on the store has failed. {@link retry} calls it. */
+  retryLater(retry: () => void): void {
+    if (this.#retries.size === 0) this.#failedMs = now();
+    this.#retries.add(retry);
+  }
+
+  /**
+   * Runs the functions from {@link retryLater}, if `RETRY_MS` has passed. Each watch calls this before a request. A
+   * timer is not used, because it would keep a process alive whose editors are all closed.
+   */
+  retry(): void {
+    if (now() - this.#failedMs < RETRY_MS) return;
+    const retries = [...this.#retries];
+    this.#retries.clear();
+    for (const retry of retries) retry();
+  }
+
+  /** Registers work in progress, so that {@link settled} waits for it before the store is erased or closed. */
+  track<T>(work: Promise<T>): Promise<T> {
+    const ended: Promise<unknown> = work.then(
+      () => this.#running.delete(ended),
+      () => this.#running.delete(ended),
+    );
+    this.#running.add(ended);
+    return work;
+  }
+
+  async settled(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running);
+  }
+
+  /** Removes this user's data, and has the other clients of the store stop writing it. */
+  async erase(): Promise<void> {
+    const atMs = Date.now();
+    this.generation++;
+    // Without locks, this page has never stored anything.
+    if (!this.isUsable) return;
+    await this.#shared.tell({ kind: "erasing", part: await this.#part(), atMs }, this.#hear);
+    await this.settled();
+    await this.#removeAll();
+  }
+
+  /** Follows another client's {@link erase}, which began at `atMs`. It cannot see the writes that have ended since. */
+  async signOut(atMs: number): Promise<void> {
+    this.#isSignedOut = true;
+    await this.settled();
+    if (this.#wroteAtMs < atMs) return;
+    await this.#removeAll();
+    await this.#shared.tell({ kind: "cleared" }, this.#hear);
+  }
+
+  /** Asks the other clients to discard the unsent changes whose records begin with `prefix`. */
+  async askToDiscard(prefix: string): Promise<void> {
+    await this.#shared.tell({ kind: "discard", part: await this.#part(), prefix }, this.#hear);
+  }
+
+  close(): Promise<void> {
+    return this.#shared.leave(this.#hear);
+  }
+
+  async #part(): Promise<string> {
+    await this.#call(async () => {});
+    return this.#users?.prefix ?? "";
+  }
+
+  #noteCleared(): void {
+    this.clears++;
+    this.#trust = this.#storedOwner = undefined;
+    for (const rewrite of this.#rewrites) rewrite();
+    if (!this.#isSignedOut) void this.track(this.#call(async () => this.#users?.remember())).catch(() => {});
+  }
+
+  async #removeAll(): Promise<void> {
+    this.#trust = this.#storedOwner = undefined;
+    for (const prefix of DATA_KEYS) await Promise.all((await this.keys(prefix)).map((key) => this.delete(key)));
+    await this.#call(async () => this.#users?.forget());
+  }
+
+  async #storeOwner(): Promise<void> {
+    const { owner, clears } = this;
+    try {
+      await this.#write(OWNER_KEY, this.records.ofOwner(owner));
+      if (clears === this.clears) this.#storedOwner = owner;
+    } finally {
+      this.#storingOwner = undefined;
+    }
+  }
+
+  async #write(key: string, bytes: Uint8Array): Promise<void> {
+    await this.#call((store) => store.put(key, bytes));
+    this.#wroteAtMs = Date.now();
+  }
+
+  async #call<T>(call: (store: OwnStore) => Promise<T>): Promise<T> {
+    const { store, callsMax, locks } = this.#shared;
+    if (locks === undefined) refuse(new Error(NO_LOCKS));
+    if (this.#calls++ >= callsMax) await new Promise<void>((go) => this.#waiting.push(go));
+    try {
+      return await call(this.#users === undefined ? store : await this.#users.own());
+    } catch (cause) {
+      return refuse(cause);
+    } finally {
+      this.#calls--;
+      this.#waiting.shift()?.();
+    }
+  }
+}
+
+function refuse(cause: unknown): never {
+  // Browsers report a full store by the error's name, and often give no message.
+  const why = (cause as Error | undefined)?.name === "QuotaExceededError" ? "it is full" : reasonOf(cause);
+  throw new KvorumError("storage-failed", `the offline store on this device has failed: ${why}`, { cause });
+}
+
+/**
+ * The error for unsent changes that belong to `user`, who is not the client's current user. Null stands for a client
+ * without a grant.
+ */
+export function otherUserError(user: string | null): KvorumError {
+  const owner = user === null ? "a client without a grant" : `the user ${JSON.stringify(user)}`;
+  return new KvorumError(
+    "unauthorized",
+    `the offline store has the data of ${owner}: sign in as that user again, or erase the store`,
+  );
+}

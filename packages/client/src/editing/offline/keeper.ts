@@ -1,0 +1,225 @@
+/**
+ * Writes one editor's unsent changes to the store on the device, as one record. That happens after each change, and
+ * before each save is sent (I1640).
+ *
+ * If the store is full, the editor continues in memory, and may save its changes to the cluster. The record on the
+ * device is then out of date, and after a reload its changes would be sent a second time. To prevent that, each record
+ * names a *trust key*, which is a separate entry in the store. When a write fails, the keeper deletes that entry, which
+ * needs no free space. A record whose trust key is missing is treated as if any of its changes may have been sent.
+ */
+import type { Key } from "../../base/key.js";
+import type { Copies } from "./copies.js";
+import type { LocalData } from "./local-data.js";
+import { warnOfUnsent, type Adopted, type Owned, type RecordEditor } from "./outbox.js";
+import { namesOf } from "./records.js";
+import type { Described } from "./pending.js";
+
+/** An editor's unsaved changes at one moment. */
+export interface Snapshot {
+  /** The editor's count of changes (calls of `set` or `remove`) at that moment. */
+  readonly changes: number;
+  /** The contents of the record to store. The promise rejects if the editor's value cannot be encoded as JSON. */
+  readonly record: Promise<Omit<Adopted, "bucket" | "key" | "user" | "trust">>;
+}
+
+export interface KeptEditor {
+  readonly isClosed: () => boolean;
+  /** Resolves when the editor has loaded its starting state, so that `snapshot` may be called. */
+  readonly opened: () => Promise<void>;
+  /** Returns the editor's unsaved changes, or undefined if it has none. */
+  readonly snapshot: () => Snapshot | undefined;
+  /**
+   * Ends the editor, so that another can take over. The returned function takes the new editor's `flush`, and settles
+   * the calls that were waiting for the old editor with its result.
+   */
+  readonly stop: () => Adopted["onFlush"];
+  readonly discard: () => void;
+  /** The editor's `error`. */
+  readonly error: () => Error | undefined;
+  /** Tells the editor that the keeper's `kept` or `error` has changed. */
+  readonly changed: () => void;
+}
+
+export class Keeper implements RecordEditor {
+  error: Error | undefined;
+  readonly #generation: number;
+  #kept = 0;
+  #owned: Owned | undefined;
+  /**
+   * The user who has made the changes, or null for a client without a grant. Undefined while there are no changes, or
+   * no client of this store has reached the cluster yet.
+   */
+  #user: string | null | undefined;
+  /**
+   * Whether the record on the device is out of date although its trust key still exists, because both the write and the
+   * delete of that key have failed.
+   */
+  #isBehind = false;
+  #isHandedOver = false;
+  #last: Promise<void> = Promise.resolve();
+  #next: Promise<void> | undefined;
+  readonly #retry = (): void => void this.keep();
+
+  constructor(
+    readonly local: LocalData,
+    private readonly place: { readonly bucket: string; readonly key: Key; readonly copies: Copies | undefined },
+    private readonly editor: KeptEditor,
+  ) {
+    this.#generation = local.device.generation;
+  }
+
+  /** False once the store has been erased. This keeper then writes nothing more. */
+  get isActive(): boolean {
+    return this.local.device.mayWrite(this.#generation);
+  }
+
+  /** How many of the editor's changes (calls of `set` or `remove`) are stored on the device. */
+  get kept(): number {
+    return this.isActive ? this.#kept : 0;
+  }
+
+  get isClosed(): boolean {
+    return this.editor.isClosed();
+  }
+
+  /**
+   * Whether the device has an outdated record that would be trusted after a reload. Changes that are sent now could
+   * then be sent a second time.
+   */
+  get isBehind(): boolean {
+    return this.#isBehind && this.isActive;
+  }
+
+  /**
+   * The user who has made the changes, if the client now has the grant of a different user, and otherwise undefined.
+   * Null stands for a client without a grant.
+   */
+  get otherUser(): string | null | undefined {
+    return this.#user === this.local.device.owner.user ? undefined : this.#user;
+  }
+
+  /**
+   * Takes over an existing record for this keeper's editor, and returns its contents. `changes` is the number of
+   * changes that the editor counts for it.
+   */
+  adopt(owned: Owned, changes: number): Adopted {
+    const adopted = owned.waiting as Adopted;
+    owned.waiting = undefined;
+    owned.editor = this;
+    this.#owned = owned;
+    this.#user = adopted.user;
+    this.#kept = adopted.trust === UNWRITTEN ? 0 : changes;
+    return adopted;
+  }
+
+  /**
+   * Writes the editor's current state to the device, and resolves when that has succeeded or failed. All calls during
+   * one write share the next write.
+   */
+  keep(): Promise<void> {
+    const write = (): Promise<void> => {
+      this.#next = undefined;
+      return this.#write();
+    };
+    this.#next ??= this.#last = this.local.device.track(this.#last.then(write));
+    if (this.#owned === undefined) this.local.outbox.expect(this.#next);
+    return this.#next;
+  }
+
+  /**
+   * Warns that a closed editor cannot send the changes in its record, because of an error that is not temporary. No
+   * program reads that editor's `error` any more.
+   */
+  warn(error: Error): void {
+    if (this.#owned !== undefined) warnOfUnsent(this.#owned, error);
+  }
+
+  rewrite(): void {
+    this.#kept = 0;
+    void this.keep();
+    this.editor.changed();
+  }
+
+  discard(): Promise<void> {
+    return this.editor.opened().then(() => {
+      this.editor.discard();
+      return this.keep();
+    });
+  }
+
+  async describe(): Promise<Described | undefined> {
+    await this.editor.opened();
+    const snapshot = this.editor.snapshot();
+    return snapshot && { ...(await snapshot.record.catch(() => ({}))), ...this.place, error: this.editor.error() };
+  }
+
+  async handOver(): Promise<Adopted | undefined> {
+    const onFlush = this.editor.stop();
+    await this.keep();
+    const snapshot = this.editor.snapshot();
+    // If everything is saved, no editor takes over. This keeper then stays responsible for removing the record.
+    this.#isHandedOver = snapshot !== undefined;
+    const record = await snapshot?.record.catch(() => undefined);
+    const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;
+    return record && { ...record, bucket: this.place.bucket, key: this.place.key, user: this.#user, trust, onFlush };
+  }
+
+  async #write(): Promise<void> {
+    await this.editor.opened();
+    if (!this.isActive || this.#isHandedOver) return;
+    const kept = this.#kept;
+    const error = this.error;
+    const snapshot = this.editor.snapshot();
+    try {
+      await (snapshot === undefined ? this.#remove() : this.#put(snapshot));
+      this.error = undefined;
+      this.#isBehind = false;
+    } catch (cause) {
+      this.error = cause as Error;
+      this.local.device.retryLater(this.#retry);
+      await this.#distrust();
+    }
+    if (kept !== this.#kept || error?.message !== this.error?.message) this.editor.changed();
+  }
+
+  async #put({ changes, record }: Snapshot): Promise<void> {
+    const { device, outbox } = this.local;
+    const { bucket, key } = this.place;
+    if (this.#user === undefined) this.#user = device.owner.user;
+    const fields = await record;
+    const owned = (this.#owned ??= await outbox.create(namesOf(bucket, key), this));
+    const { clears } = device;
+    const trust = fields.isInDoubt ? "" : await device.trust();
+    if (!this.isActive) return;
+    await device.put(owned.key, device.records.ofUnsent({ ...fields, bucket, key, user: this.#user, trust }));
+    owned.trust = trust;
+    if (clears === device.clears) this.#kept = changes;
+  }
+
+  async #remove(): Promise<void> {
+    if (this.#owned === undefined) return;
+    // Remove the record only after the local copy of the saved document is written, so that a reload at any moment
+    // shows the changes.
+    await this.place.copies?.settled();
+    await this.local.outbox.remove(this.#owned);
+    this.#owned = this.#user = undefined;
+  }
+
+  async #distrust(): Promise<void> {
+    const owned = this.#owned;
+    if (!owned?.trust) return;
+    try {
+      await this.local.device.distrust(owned.trust);
+      owned.trust = "";
+    } catch {
+      // The editor already reports the error of the failed write.
+    }
+    this.#isBehind = owned.trust !== "";
+  }
+}
+
+/**
+ * Replaces the trust key in changes that pass from one editor to the next in memory, because the write to the device
+ * has failed. The next editor must not count them as stored there.
+ */
+const UNWRITTEN = "unwritten";

@@ -1,0 +1,118 @@
+/** What the option `offline` adds to a client: a store on the device, and the records in it that the client owns (decision 108). */
+import type { Tokens } from "../../connection/tokens.js";
+import type { Transport } from "../../port/transport.js";
+import { Device } from "./device.js";
+import { Outbox } from "./outbox.js";
+import type { OfflineStore } from "../../base/offline-store.js";
+import { pendingIn, recordsOf, type PendingChange } from "./pending.js";
+import { ValidationError } from "../../base/errors.js";
+
+/**
+ * The type of `kv.offline`. Without the option `offline`, nothing is stored on the device, and these calls have no
+ * effect.
+ */
+export interface Offline {
+  /** Counts the documents that have unsent changes on this device, in any tab. */
+  unsaved(): Promise<number>;
+  /** Lists those documents, each with the user's value and the reason why it is not saved. */
+  pending(): Promise<PendingChange[]>;
+  /**
+   * Drops the unsent changes of one such document, in any tab. Its open editors continue from the stored document. A save
+   * that was already sent may still take effect.
+   */
+  discard(entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined }): Promise<void>;
+  /**
+   * Removes the local copy, **including all unsent changes**. Open editors continue in memory, and store nothing more
+   * on the device. Nor do the user's other tabs, until they are loaded again. Call it when the user signs out, after checking with `unsaved()` what would be lost.
+   */
+  erase(): Promise<void>;
+}
+
+export class LocalData {
+  readonly device: Device;
+  readonly outbox: Outbox;
+  #closed: Promise<void> | undefined;
+
+  private constructor(option: string | OfflineStore, transport: Transport, tokens: Tokens | undefined) {
+    this.device = new Device(option, transport, tokens);
+    this.outbox = new Outbox(this.device);
+    // The client that asks reports what is left.
+    this.device.onRequest = (event) =>
+      (event.kind === "discard"
+        ? this.outbox.discardOwn(event.prefix)
+        : this.#stopWith(this.device.signOut(event.atMs))
+      ).catch(() => {});
+  }
+
+  /**
+   * Opens the store, which the client's editors use from now on. With `tokens`, they get only their user's part of it.
+   * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB.
+   */
+  static async open(option: string | OfflineStore, transport: Transport, tokens?: Tokens): Promise<LocalData> {
+    const local = new LocalData(option, transport, tokens);
+    const opening = local.device.track(local.device.open());
+    // The store waits for a token function, and `connect` must not.
+    if (tokens?.isRenewable !== true) await opening;
+    transport.state.local = local;
+    return local;
+  }
+
+  static of({ state }: Transport): LocalData | undefined {
+    return state.local as LocalData | undefined;
+  }
+
+  /**
+   * Call it when a watch gets a response from the cluster. `isBack` says that this ends an outage, so that the search
+   * for unsent changes runs at once.
+   */
+  noteReached(isBack: boolean): void {
+    this.device.noteReached();
+    this.outbox.isCutOff = false;
+    this.outbox.search(isBack);
+  }
+
+  /**
+   * Call it when a watch starts, or restarts after an error. The cluster counts as unreachable until
+   * {@link noteReached}.
+   */
+  noteWaiting(): void {
+    this.outbox.isCutOff = true;
+  }
+
+  erase(): Promise<void> {
+    return this.#stopWith(this.device.erase());
+  }
+
+  async #stopWith(erasing: Promise<void>): Promise<void> {
+    await Promise.all([erasing, this.outbox.clear()]);
+    // An editor may have created a record while the store was being erased.
+    await this.outbox.clear();
+  }
+
+  /** Finishes the work on the store, and releases its locks. Call it after the client's transport is closed. */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    await this.device.settled();
+    await this.outbox.clear();
+    await this.device.close();
+  }
+}
+
+export function offlineOf(transport: Transport): Offline {
+  return {
+    unsaved: async () => LocalData.of(transport)?.outbox.count() ?? 0,
+    pending: async () => {
+      const local = LocalData.of(transport);
+      return local ? pendingIn(local.outbox) : [];
+    },
+    discard: async (entry) => {
+      if (typeof entry?.bucket !== "string" || typeof entry.key !== "string")
+        throw new ValidationError("bad-parameter", "discard() takes one entry of pending()");
+      await LocalData.of(transport)?.outbox.discard(recordsOf(entry));
+    },
+    erase: async () => LocalData.of(transport)?.erase(),
+  };
+}

@@ -1,0 +1,164 @@
+/** An editor's part of the offline store: the local copy of its document, and the record of its unsent changes. */
+import { itemKeyOf } from "../../base/key.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import { Age } from "../../base/waits/time.js";
+import { copyWithOrigins } from "../../values/codecs/edits/origins.js";
+import type { Draft } from "../draft.js";
+import type { Base } from "../editor-bases.js";
+import type { EditorDevice } from "../editor-device.js";
+import { isClosed, NONE, pendingOf, RESTORED, sentOf, unasked, type Sent } from "../editor-state.js";
+import { missingState } from "../following.js";
+import { Copies } from "./copies.js";
+import { otherUserError } from "./device.js";
+import { Keeper, type KeptEditor, type Snapshot } from "./keeper.js";
+import type { LocalData } from "./local-data.js";
+import type { Adopted, Owned } from "./outbox.js";
+import { namesOf } from "./records.js";
+import { UnreadableRecords } from "./unreadable-records.js";
+import type { KvorumError } from "../../base/errors.js";
+
+/** What the device needs of the editor's driver. */
+export interface DeviceHost extends Omit<KeptEditor, "isClosed" | "snapshot"> {
+  /** The error for which the last save was refused, unless that was an outage. */
+  refusal(): KvorumError | undefined;
+  /** Saves the restored changes at once. `onFlush` gets the promise of that. */
+  resume(onFlush: Adopted["onFlush"]): void;
+}
+
+export class OnDevice<T> implements EditorDevice {
+  readonly #keeper: Keeper;
+  /** Both are set only if the editor has the document for itself. A list has them for all its items. */
+  readonly #copies: Copies | undefined;
+  readonly #unreadable: UnreadableRecords | undefined;
+
+  /** `attached` is set for an editor that gets its start from elsewhere. It may have a record to restore. */
+  constructor(
+    private readonly local: LocalData,
+    private readonly draft: Draft<T>,
+    private readonly host: DeviceHost,
+    private readonly attached: { readonly copies?: Copies | undefined; readonly record: Owned | undefined } | undefined,
+  ) {
+    const { steps, key } = draft;
+    if (attached === undefined) {
+      this.#copies = new Copies(local.device, steps.name, itemKeyOf(key).key, host.changed);
+      this.#unreadable = new UnreadableRecords(local.outbox, host.changed);
+    }
+    const place = { bucket: steps.name, key, copies: attached?.copies ?? this.#copies };
+    this.#keeper = new Keeper(local, place, {
+      ...host,
+      isClosed: () => isClosed(draft.state),
+      snapshot: () => this.#snapshot(),
+    });
+  }
+
+  get kept(): number {
+    return this.#keeper.kept;
+  }
+
+  get isActive(): boolean {
+    return this.#keeper.isActive;
+  }
+
+  get isBehind(): boolean {
+    return this.#keeper.isBehind;
+  }
+
+  get error(): Error | undefined {
+    return this.#keeper.error ?? this.#unreadable?.error ?? this.#copies?.error;
+  }
+
+  async open(): Promise<void> {
+    const { draft, attached } = this;
+    if (attached !== undefined) return attached.record && this.#restore(attached.record);
+    const names = namesOf(draft.steps.name, draft.key);
+    const { copies, isComplete } = await (this.#copies as Copies).load(names[2]);
+    const read = copies[0]?.read ?? (isComplete ? missingState(draft.steps) : undefined);
+    if (read !== undefined) draft.following.restore(read);
+    let restoring: Promise<void> | undefined;
+    await (this.#unreadable as UnreadableRecords).take(names, ([newest]) => {
+      if (newest !== undefined && !isClosed(draft.state)) restoring = this.#restore(newest);
+    });
+    await restoring;
+  }
+
+  keep(): Promise<void> {
+    return this.#keeper.keep();
+  }
+
+  keepCopy(read: ReadResult): void {
+    this.#copies?.keep(itemKeyOf(this.draft.key).sort ?? "", read);
+  }
+
+  clusterOf(read: ReadResult): string | undefined {
+    return this.local.device.clusterOf(read);
+  }
+
+  checkUser(): void {
+    const { otherUser } = this.#keeper;
+    if (otherUser !== undefined) throw otherUserError(otherUser);
+  }
+
+  discardUnreadable(): void {
+    this.#unreadable?.discard();
+  }
+
+  warn(error: Error): void {
+    this.#keeper.warn(error);
+  }
+
+  close(): void {
+    this.#copies?.close();
+  }
+
+  /** Continues from a record of unsent changes that an earlier editor has left on the device. */
+  async #restore(owned: Owned): Promise<void> {
+    const { draft } = this;
+    const adopted = this.#keeper.adopt(owned, RESTORED.all);
+    const { base, pending, isInDoubt } = adopted;
+    const isRemoved = (adopted.edited ?? adopted.input) === undefined;
+    draft.apply({ kind: "restored", isRemoved, isInDoubt, sent: sentIn(adopted, isRemoved) });
+    for (const { read } of [base.branch, ...base.sides.map(({ branch }) => branch)])
+      this.local.device.restored(read, adopted.cluster);
+    draft.following.restore(base.branch.read);
+    const value = isRemoved ? undefined : await draft.bases.restored(base, adopted, pending?.save);
+    draft.apply({ kind: "moved", base, value });
+    if (!draft.isKept) void this.keep();
+    this.host.resume(adopted.onFlush);
+  }
+
+  #snapshot(): Snapshot | undefined {
+    const { state, bases, isUnsaved } = this.draft;
+    if (!isUnsaved) return undefined;
+    const { changes, isRemoved } = state;
+    const base = this.draft.base as Base;
+    const pending = pendingOf(state);
+    const value = copyWithOrigins(state.value as T);
+    const refused = this.host.refusal();
+    const recordOf = async (): Promise<Awaited<Snapshot["record"]>> => ({
+      isDeleting: sentOf(state).name === "deleting",
+      isInDoubt: unasked(state).name === "in-doubt",
+      ...(isRemoved ? {} : await bases.kept(base, value)),
+      base,
+      refusal: refused && { code: refused.code, message: refused.message },
+      cluster: this.clusterOf(base.branch.read),
+      pending: pending && {
+        save: pending.save,
+        idempotencyKey: pending.idempotencyKey,
+        sentAtMs: Math.max(0, Date.now() - Math.ceil(pending.age.ms)),
+        isAll: pending.changes === changes,
+      },
+    });
+    return { changes, record: recordOf() };
+  }
+}
+
+/** The write that may have been sent before the record was left. */
+function sentIn({ pending, isDeleting }: Adopted, isRemoved: boolean): Sent {
+  if (pending === undefined)
+    return isDeleting ? { name: "deleting", changes: RESTORED[isRemoved ? "all" : "sent"] } : NONE;
+  const { save, idempotencyKey, sentAtMs, isAll } = pending;
+  // If the device's clock was set back, the age of the save is unknown, so it counts as too old for a plain retry.
+  const age = new Age(sentAtMs <= Date.now() ? Date.now() - sentAtMs : Infinity);
+  const changes = isAll ? RESTORED.all : save.side ? 0 : RESTORED.sent;
+  return { name: "saving", pending: { save, idempotencyKey, age, changes }, ahead: [] };
+}

@@ -1,0 +1,76 @@
+/** Lists the documents that have unsent changes on this device, for `kv.offline.pending()`. */
+import { KvorumError } from "../../base/errors.js";
+import { itemKeyOf, type Key } from "../../base/key.js";
+import { ANY_JSON, type KeptValue } from "../editor-bases.js";
+import type { Device } from "./device.js";
+import { documentOf, keyOf, UNSENT_KEYS, UnreadableRecord, unreadableError } from "./records.js";
+
+/** A document with changes that the cluster does not have. */
+export interface PendingChange {
+  /** Both are empty if the record of the changes cannot be read. */
+  readonly bucket: string;
+  readonly key: string;
+  /** Of an item of a collection. */
+  readonly sort: string | undefined;
+  /** The document with the user's changes, as it would be stored. Undefined if the user has deleted it. */
+  readonly value: unknown;
+  /** Why the changes are not saved, if an attempt has failed. */
+  readonly error: (Error & { readonly code?: KvorumError["code"] }) | undefined;
+}
+
+/** What a record or an editor knows of its unsent changes. */
+export interface Described extends KeptValue {
+  readonly bucket: string | undefined;
+  readonly key: Key;
+  readonly error: Error | undefined;
+}
+
+/** What the list needs of the outbox. */
+interface Records {
+  readonly device: Device;
+  readonly owned: ReadonlyMap<string, { readonly editor: { describe(): Promise<Described | undefined> } | undefined }>;
+  bucketOf(key: string): string | undefined;
+}
+
+/** An entry without its names can be discarded only as the object that was listed. */
+const prefixes = new WeakMap<object, string>();
+
+export async function pendingIn(outbox: Records): Promise<PendingChange[]> {
+  const { device, owned } = outbox;
+  await device.settled();
+  const stored = new Map(device.isUsable ? await device.entries(UNSENT_KEYS) : []);
+  const found = new Map<string, PendingChange>();
+  // This client's own records come first, because its editors know more.
+  for (const key of new Set([...owned.keys(), ...stored.keys()])) {
+    const editor = owned.get(key)?.editor;
+    const bytes = stored.get(key);
+    const described = editor ? await editor.describe() : bytes && describe(device, bytes);
+    const prefix = documentOf(key);
+    const known = found.get(prefix);
+    if (described === undefined || (known !== undefined && (known.error || !described.error))) continue;
+    const { bucket = outbox.bucketOf(key) ?? "", edited, input = edited, error } = described;
+    const { key: name, sort } = itemKeyOf(described.key);
+    const entry = { bucket, key: name, sort, value: input && ANY_JSON.decode(input, ANY_JSON), error };
+    prefixes.set(entry, prefix);
+    found.set(prefix, entry);
+  }
+  const nameOf = ({ bucket, key, sort = "" }: PendingChange): string => [bucket, key, sort].join("\0");
+  return [...found.values()].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+}
+
+/** The prefix of the keys of an entry's records. */
+export function recordsOf(
+  entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined },
+): string {
+  return prefixes.get(entry) ?? keyOf("unsent", entry.bucket, entry.key, entry.sort ?? "");
+}
+
+function describe({ records }: Device, bytes: Uint8Array): Described {
+  try {
+    const unsent = records.unsent(bytes);
+    return { ...unsent, error: unsent.refusal && new KvorumError(unsent.refusal.code, unsent.refusal.message) };
+  } catch (error) {
+    if (!(error instanceof UnreadableRecord)) throw error;
+    return { bucket: "", key: "", error: unreadableError(error) };
+  }
+}

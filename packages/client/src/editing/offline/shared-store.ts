@@ -1,0 +1,90 @@
+/** An offline store, with what all its clients have in common: its locks, and a way to tell each other what has happened. */
+import { ValidationError } from "../../base/errors.js";
+import { ON_CLEARED, RELEASE, type OfflineStore, type OwnStore } from "../../base/offline-store.js";
+import { indexedDbStore } from "./indexed-db.js";
+import { ProcessLocks, webLocks, type Locks } from "./locks.js";
+
+/** `part` is the prefix of the keys of the user whom an event concerns (user-stores.ts). */
+export type StoreEvent =
+  /** Keys were removed that open editors may still need. */
+  | { readonly kind: "cleared" }
+  /** A client has begun to erase its user's data, at this time of the device's clock. */
+  | { readonly kind: "erasing"; readonly part: string; readonly atMs: number }
+  /** The user gives up the unsent changes whose records begin with `prefix`. */
+  | { readonly kind: "discard"; readonly part: string; readonly prefix: string };
+
+/** Never rejects. */
+export type Listener = (event: StoreEvent) => Promise<void>;
+
+/**
+ * The most concurrent calls on a store that the program passes in, since a file store opens a file for each call.
+ * IndexedDB has no limit, because it is fastest if it gets all calls at once.
+ */
+const CALLS_MAX = 32;
+
+/** The clients of one process share a store if they have the same value for the option `offline`. */
+const byName = new Map<string, SharedStore>();
+const byStore = new WeakMap<OfflineStore, SharedStore>();
+
+export class SharedStore {
+  readonly store: OwnStore;
+  /** The locks on records of unsent changes. Undefined in a page that has no Web Locks. */
+  readonly locks: Locks | undefined;
+  readonly callsMax: number;
+  readonly #clients = new Set<Listener>();
+  /** Reaches the other tabs that use the same database. */
+  #channel: InstanceType<typeof BroadcastChannel> | undefined;
+
+  private constructor(
+    private readonly option: string | OfflineStore,
+    private readonly isPage: boolean,
+  ) {
+    const isInsecure = (globalThis as { readonly isSecureContext?: boolean }).isSecureContext === false;
+    this.locks = (isPage ? webLocks() : undefined) ?? (isInsecure ? undefined : new ProcessLocks());
+    this.store = typeof option === "string" ? indexedDbStore(option) : option;
+    this.callsMax = typeof option === "string" ? Infinity : CALLS_MAX;
+    this.store[ON_CLEARED]?.(() => void this.#tellHere({ kind: "cleared" }));
+  }
+
+  /** @throws ValidationError if the option is a database name, and the runtime has no IndexedDB. */
+  static of(option: string | OfflineStore): SharedStore {
+    const isPage = "document" in globalThis || "WorkerGlobalScope" in globalThis;
+    if (typeof option === "string" && !isPage && !("indexedDB" in globalThis))
+      throw new ValidationError(
+        "bad-parameter",
+        "a name for offline needs IndexedDB, which this runtime lacks: pass a store, such as fileStore(directory)",
+      );
+    const shared =
+      (typeof option === "string" ? byName.get(option) : byStore.get(option)) ?? new SharedStore(option, isPage);
+    if (typeof option === "string") byName.set(option, shared);
+    else byStore.set(option, shared);
+    return shared;
+  }
+
+  join(client: Listener): void {
+    this.#clients.add(client);
+    if (typeof this.option !== "string" || !this.isPage || this.#channel !== undefined) return;
+    this.#channel = new BroadcastChannel(`kvorum/${this.option}`);
+    this.#channel.addEventListener(
+      "message",
+      (event) => void this.#tellHere((event as MessageEvent).data as StoreEvent),
+    );
+  }
+
+  async leave(client: Listener): Promise<void> {
+    if (!this.#clients.delete(client) || this.#clients.size > 0) return;
+    this.#channel?.close();
+    this.#channel = undefined;
+    await this.store[RELEASE]?.().catch(() => {});
+  }
+
+  /** Tells all clients except `from`. It waits for those in this process, but not for other tabs. */
+  tell(event: StoreEvent, from: Listener): Promise<void> {
+    this.#channel?.postMessage(event);
+    return this.#tellHere(event, from);
+  }
+
+  async #tellHere(event: StoreEvent, from?: Listener): Promise<void> {
+    await Promise.all([...this.#clients].filter((client) => client !== from).map((client) => client(event)));
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Fetches the records of unsent changes for an opening editor, and reports those that cannot be read. Such records stay
+ * on the device until the user discards them.
+ */
+import type { Outbox, Owned } from "./outbox.js";
+
+export class UnreadableRecords {
+  #records: readonly Owned[] = [];
+  /** Why the store could not be searched, or a record could not be removed. */
+  #failure: Error | undefined;
+
+  constructor(
+    private readonly outbox: Outbox,
+    private readonly changed: () => void,
+  ) {}
+
+  get error(): Error | undefined {
+    return this.#failure ?? this.errorAt("");
+  }
+
+  /** The error of the first unreadable record whose key in the store begins with `prefix`. */
+  errorAt(prefix: string): Error | undefined {
+    return this.#records.find(({ key, waiting }) => waiting && key.startsWith(prefix))?.waiting as Error | undefined;
+  }
+
+  /** As `Outbox.take`, but `use` gets only the readable records, and none if the store fails. Never rejects. */
+  async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
+    const sort = (records: readonly Owned[]): void => {
+      this.#records = records.filter(({ waiting }) => waiting instanceof Error);
+      use(records.filter(({ waiting }) => !(waiting instanceof Error)));
+    };
+    try {
+      await this.outbox.take(names, sort);
+      this.#failure = undefined;
+    } catch (error) {
+      this.#failure = error as Error;
+      use([]);
+      // Retry later. The user may have made other changes by then, so the editor does not take the records, and they
+      // are sent in the background.
+      this.outbox.device.retryLater(() => void this.take(names, () => {}).then(this.changed));
+    }
+  }
+
+  discard(prefix = ""): void {
+    const discarded = this.#records.filter(({ key }) => key.startsWith(prefix));
+    if (discarded.length === 0) return;
+    this.#records = this.#records.filter((owned) => !discarded.includes(owned));
+    this.changed();
+    Promise.all(discarded.map((owned) => this.outbox.remove(owned))).catch((error: Error) => {
+      this.#failure = error;
+      this.changed();
+    });
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Files the data in an offline store under its user, so that nobody is shown another user's copies (I1772). Each user
+ * of a grant gets the keys with a prefix of their own. The keys without such a prefix belong to the user that their
+ * owner record names, or to clients without a grant.
+ */
+import { hex, sha256, utf8 } from "#platform";
+import { PATIENCE_MS, type Tokens } from "../../connection/tokens.js";
+import { pause } from "../../base/waits/aborts.js";
+import { NAME_BYTES, OWNER_KEY, type Owner, type Records } from "./records.js";
+import { ENTRIES, type OwnStore } from "../../base/offline-store.js";
+
+const USERS_KEYS = "kvorum-users/";
+/** Names the user whose data a client opens if its token function fails, as it does offline. */
+const LAST_USER_KEY = `${USERS_KEYS}last`;
+
+/** What a client has while its user is signed out. */
+const EMPTY: OwnStore = {
+  get: async () => undefined,
+  put: async () => {},
+  delete: async () => {},
+  keys: async () => [],
+};
+
+export class UserStores {
+  /** What the keys of the client's user begin with, once {@link own} has chosen them. */
+  prefix = "";
+  #own: Promise<OwnStore> | undefined;
+  /** Whether the token function has returned, failed, or taken too long. */
+  #asked: Promise<unknown> | undefined;
+
+  constructor(
+    private readonly store: OwnStore,
+    private readonly records: Records,
+    private readonly tokens: Tokens,
+    private readonly closed: AbortSignal,
+  ) {}
+
+  /** The part of the store that belongs to the client's user. */
+  async own(): Promise<OwnStore> {
+    const { tokens } = this;
+    if (tokens.current === undefined) await (this.#asked ??= this.#ask());
+    const isSignedOut = tokens.isRenewable && tokens.current === "" && tokens.lastUser === undefined;
+    if (this.#own === undefined && isSignedOut) return EMPTY;
+    return (this.#own ??= this.#choose().catch((error: unknown) => {
+      this.#own = undefined;
+      throw error;
+    }));
+  }
+
+  /** Notes again that the client's user was the last one here, after the store has lost its keys. */
+  async remember(): Promise<void> {
+    const user = this.tokens.lastUser ?? this.tokens.user;
+    if (user !== undefined) await this.store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
+  }
+
+  /** Removes the note that the client's user was the last one here. */
+  async forget(): Promise<void> {
+    if ((await this.#ownerAt(LAST_USER_KEY))?.user === this.tokens.lastUser) await this.store.delete(LAST_USER_KEY);
+  }
+
+  async #ask(): Promise<void> {
+    const answered = new AbortController();
+    const waited = pause(PATIENCE_MS, { closed: this.closed, signal: answered.signal });
+    await Promise.race([this.tokens.ask(), waited]).catch(() => {});
+    answered.abort();
+  }
+
+  async #choose(): Promise<OwnStore> {
+    const { store, tokens } = this;
+    const [first, last] = await Promise.all([this.#ownerAt(OWNER_KEY), this.#ownerAt(LAST_USER_KEY)]);
+    const isKnown = tokens.current !== undefined || tokens.lastUser !== undefined;
+    const user = isKnown ? (tokens.lastUser ?? null) : (last ?? first)?.user;
+    // The client accepts only this user's grants from now on.
+    if (typeof user === "string") tokens.user ??= user;
+    if (isKnown && user !== (last?.user ?? null)) await store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
+    const isFirst = first === undefined ? typeof user !== "string" : first.user === undefined || first.user === user;
+    if (isFirst) return store;
+    this.prefix = `${USERS_KEYS}${hex(sha256(utf8(JSON.stringify(user)), NAME_BYTES))}/`;
+    return prefixed(store, this.prefix);
+  }
+
+  async #ownerAt(key: string): Promise<Owner | undefined> {
+    const bytes = await this.store.get(key);
+    try {
+      return bytes ? this.records.owner(bytes) : undefined;
+    } catch {
+      // Nothing is lost without this entry, because each record of unsent changes also names its cluster and user.
+      return undefined;
+    }
+  }
+}
+
+export function prefixed(store: OwnStore, prefix: string): OwnStore {
+  const together = store[ENTRIES];
+  const bare = (key: string): string => key.slice(prefix.length);
+  return {
+    get: (key) => store.get(prefix + key),
+    put: (key, bytes) => store.put(prefix + key, bytes),
+    delete: (key) => store.delete(prefix + key),
+    keys: async (start) => (await store.keys(prefix + start)).map(bare),
+    ...(together && {
+      [ENTRIES]: async (start: string) =>
+        (await together(prefix + start)).map(([key, bytes]) => [bare(key), bytes] as const),
+    }),
+  };
+}

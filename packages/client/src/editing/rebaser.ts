@@ -1,0 +1,114 @@
+/** Merges the changes of others into an editor's value, by moving its unsaved changes onto the newest stored state. */
+import { equalBytes } from "@kvorum/core/client";
+import type { ReadResult } from "../base/results/read-result.js";
+import { copyWithOrigins } from "../values/codecs/edits/origins.js";
+import type { Draft } from "./draft.js";
+import type { Base, Latest } from "./editor-bases.js";
+import { unasked } from "./editor-state.js";
+
+type Moved<T> = Omit<Latest<T>, "stored">;
+
+/** The inputs of one run of `Rebaser.look`. */
+interface Looked {
+  readonly read: ReadResult;
+  readonly base: Base | undefined;
+  readonly changes: number;
+  readonly releases: number;
+}
+
+export class Rebaser<T> {
+  #looked: Looked | undefined;
+
+  /** `onLooked` is called after each {@link look}. */
+  constructor(
+    private readonly draft: Draft<T>,
+    private readonly onLooked: () => void,
+  ) {}
+
+  /**
+   * Whether {@link look} has work: a newer state has arrived, the base has changed or may move again, or the user has
+   * changed the value while the base is older than the newest state.
+   */
+  get hasNews(): boolean {
+    const { following, latest, base, state } = this.draft;
+    const looked = this.#looked;
+    if (following.newest === undefined) return false;
+    if (looked?.read !== following.newest || looked.base !== base || looked.releases !== state.releases) return true;
+    return latest?.base !== base && looked.changes !== state.changes;
+  }
+
+  /**
+   * Decodes the newest known state, and makes it the base, with the user's unsaved changes merged in. The base stays as
+   * it is if moving it could lose one of the user's changes, or apply one twice.
+   */
+  async look(): Promise<void> {
+    const { draft } = this;
+    const { base, state } = draft;
+    const read = draft.following.newest as ReadResult;
+    const looked = (this.#looked = { read, base, changes: state.changes, releases: state.releases });
+    try {
+      const latest = await draft.bases.latest(read, base);
+      draft.latest = latest;
+      draft.valueError = undefined;
+      const { changes } = draft.state;
+      // A write without a response may or may not be part of the newest state, so the base cannot move until that is
+      // known.
+      const next = unasked(draft.state).name === "none" ? await this.#valueAt(latest) : undefined;
+      if (next !== undefined && changes === draft.state.changes && looked.releases === draft.state.releases) {
+        draft.bases.moved(draft.base, next.base);
+        draft.apply({ kind: "moved", ...next });
+        this.#looked = { ...looked, base: next.base };
+      }
+    } catch (error) {
+      draft.valueError = draft.located(error);
+    }
+    this.onLooked();
+  }
+
+  /**
+   * Whether this base was read from another cluster than the one that the client has now reached. That cluster knows
+   * none of the base's versions.
+   */
+  isForeign({ branch }: Base): boolean {
+    const { following, device, steps } = this.draft;
+    const cluster = following.isConfirmed ? device?.clusterOf(branch.read) : undefined;
+    return cluster !== undefined && cluster !== steps.transport.cluster;
+  }
+
+  /**
+   * The base and the value that the editor would have after moving to the given state. Undefined if the unsaved changes
+   * must stay on their old base. Saving them from there then creates the conflict, or reports the invalid value.
+   */
+  async #valueAt({ base: next, value }: Latest<T>): Promise<Moved<T> | undefined> {
+    const { base, bases, state, isUnsaved } = this.draft;
+    if (base === undefined) return { base: next, value: copyWithOrigins(value) };
+    if (!isUnsaved) return { base: next, value: await bases.afterSave(base, state.value, value) };
+    const own = { base: next, value: state.value };
+    if (this.isForeign(base)) return state.mayRevive ? this.#transplanted(base, next) : undefined;
+    // An unsaved delete keeps its old base if the value has changed, or it would also delete changes that its user has
+    // not seen.
+    if (state.isRemoved) return next.branch.bytes === undefined || isSame(base, next) ? own : undefined;
+    if (next.branch.bytes === undefined)
+      return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
+    if (isSame(base, next)) return own;
+    // The changes cannot be merged here if the user has created the value without `initial`, so that it has no common
+    // ancestor, or if there are restored changes that the value does not show.
+    if (base.shown === undefined || bases.hidden !== undefined) return undefined;
+    return bases.merged(base, state.value as T, next).catch(() => undefined);
+  }
+
+  /**
+   * Moves the unsaved changes from `base` onto `next`, which is a state of another cluster. That cluster cannot record
+   * a conflict with versions that it never had, so the user's values win wherever the two conflict.
+   */
+  async #transplanted(base: Base, next: Base): Promise<Moved<T>> {
+    const { bases, state } = this.draft;
+    const mayMerge = !state.isRemoved && next.branch.bytes !== undefined;
+    const merged = mayMerge ? await bases.merged(base, state.value as T, next).catch(() => undefined) : undefined;
+    return { base: next, value: merged?.value ?? state.value };
+  }
+}
+
+function isSame({ shown: a }: Base, { shown: b }: Base): boolean {
+  return a === undefined || b === undefined ? a === b : equalBytes(a, b);
+}

@@ -1,0 +1,90 @@
+/** The type of a consistent bucket's collections: the items of one key in an ordered bucket. buckets/items.ts implements it. */
+import type { CountOptions } from "../calls/count.js";
+import type { WithCursor } from "../calls/cursors.js";
+import type { Duration } from "../base/durations.js";
+import type { ItemChanges, OfItem } from "../calls/items.js";
+import type { BatchOutcomes, GetOutcome } from "../calls/many.js";
+import type { CallOptions } from "../options/buckets.js";
+import type { MergePatch, Operations } from "../kinds/plain/patch.js";
+import type { Listed, Listing, Sorted } from "../calls/value-lists.js";
+import type {
+  ConsistentBatchOperation,
+  ConsistentDeleteOptions,
+  ConsistentEntry,
+  ConsistentFindOptions,
+  ConsistentPatchOptions,
+  ConsistentPutOptions,
+  ConsistentPutOutcome,
+  ConsistentRangeOptions,
+  ConsistentReadOptions,
+  ConsistentUpdateOptions,
+  Versioned,
+  VersionWritten,
+} from "../options/consistent.js";
+import type { Registers } from "../kinds/registers/registers.js";
+
+/**
+ * The calls on one item of a collection. Each works like the method of `ConsistentBucket` with the same name, but takes
+ * a sort key.
+ */
+export interface ConsistentItemCalls<Sort, T, In = never> {
+  /** @internal */
+  readonly registers: Registers<T>;
+  get(sort: Sort, options?: ConsistentReadOptions): Promise<Versioned<T> | undefined>;
+  put(sort: Sort, value: T | In, options?: ConsistentPutOptions): Promise<VersionWritten>;
+  delete(sort: Sort, options?: ConsistentDeleteOptions): Promise<void>;
+  update(
+    sort: Sort,
+    change: (current: T | undefined) => T | In | Promise<T | In>,
+    options?: ConsistentUpdateOptions,
+  ): Promise<Versioned<T>>;
+  patch(sort: Sort, patch: Operations | MergePatch<T>, options?: ConsistentPatchOptions): Promise<Versioned<T>>;
+  touch(
+    sort: Sort,
+    ttl: Duration,
+    options?: Omit<ConsistentUpdateOptions, "ttl" | "ifExists">,
+  ): Promise<VersionWritten | undefined>;
+}
+
+/**
+ * The part of a collection that a transaction needs. If your program wraps a collection, the wrapper needs only these
+ * methods.
+ */
+export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
+  readonly key: string;
+  /**
+   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. It shows every write
+   * that was acknowledged before it began, but it is not a snapshot: an item that is written meanwhile may or may not
+   * appear.
+   */
+  range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
+}
+
+/**
+ * The items under one key of an ordered, strongly consistent bucket. Get it with `bucket.collection(key)`, which sends
+ * no request. Each item has its own version and expiry.
+ */
+export interface ConsistentCollection<T, In = never, Index extends string = string>
+  extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
+  range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
+  /**
+   * Like `ConsistentBucket.find`, for an index with `local: true`. It lists only this collection's items, and asks only
+   * the replicas of its key.
+   */
+  find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
+  /** Counts the items that `range` would list, without fetching them. */
+  count(options?: CountOptions<ConsistentRangeOptions>): Promise<number>;
+  /** Counts the items that `find` would list. */
+  count(index: Index, options?: CountOptions<ConsistentFindOptions<bigint>>): Promise<number>;
+  getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
+  putMany(
+    entries: Iterable<OfItem<ConsistentEntry<T | In>>>,
+    options?: Omit<ConsistentPutOptions, "ifVersion">,
+  ): Promise<ConsistentPutOutcome[]>;
+  batch<const O extends readonly OfItem<ConsistentBatchOperation<T | In>>[]>(
+    operations: O,
+    options?: CallOptions,
+  ): Promise<
+    BatchOutcomes<O, { get: { readonly found: Versioned<T> | undefined }; put: VersionWritten; delete: unknown }>
+  >;
+}

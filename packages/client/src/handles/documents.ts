@@ -1,0 +1,422 @@
+/**
+ * The API for documents: JSON values in an eventually consistent bucket, whose concurrent versions are merged on each
+ * read (decision 84).
+ */
+import { markRaw } from "../base/reactivity.js";
+import { NO_OPTIONS } from "../options/asked.js";
+import type { Bucket } from "./bucket.js";
+import { putEach, runBatch } from "../kinds/plain/bulk-calls.js";
+import type { WithCursor } from "../calls/cursors.js";
+import type { Duration } from "../base/durations.js";
+import { errorAt } from "../base/error-at.js";
+import { findList, findOf } from "../calls/find.js";
+import { tell, type Written } from "../calls/found.js";
+import { collectionOf } from "../calls/items.js";
+import { copyOfOptions, taken } from "../options/known-options.js";
+import { conflictsOf } from "../calls/lists.js";
+import type { Live, LiveOptions } from "../calls/live.js";
+import { forEachKey } from "../calls/many.js";
+import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../calls/many.js";
+import { checkOptions } from "../options/option-check.js";
+import type {
+  BatchOptions,
+  CallOptions,
+  KeysOptions,
+  ListOptions,
+  PatchOptions,
+  FindOptions,
+} from "../options/buckets.js";
+import type {
+  CursorOptions,
+  PutOptions,
+  RangeOptions,
+  ReadOptions,
+  UnreadableOptions,
+  DeleteOptions,
+} from "../options/buckets.js";
+import type { MergePatch, Operations } from "../kinds/plain/patch.js";
+import { UnreadableItems } from "../calls/unreadable.js";
+import {
+  entriesOf,
+  listing,
+  rangeList,
+  rangeOf,
+  type Listed,
+  type Listing,
+  type Sorted,
+  type ValueSource,
+} from "../calls/value-lists.js";
+import { countOf, type CountOptions } from "../calls/count.js";
+import { subscribeTo, type ChangeHandler, type SubscribeOptions } from "../calls/subscribe.js";
+import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
+import { ValidationError } from "../base/errors.js";
+import { copyOfKey, itemKeyOf, itemOf, shownKey, type ItemKey, type Key } from "../base/key.js";
+import type { Answers } from "../base/results/question.js";
+import { newReadName, readKinds } from "../base/results/read-names.js";
+import { PacedTransport } from "../transports/paced.js";
+import type { UpdateLines } from "../calls/updating/update-line.js";
+import { Update } from "../calls/updating/update.js";
+import { followedBy } from "../kinds/documents/bases.js";
+import type { DocumentCollection } from "./document-collection.js";
+import { isOfDraft, refuseDraft } from "../kinds/documents/drafts.js";
+import { Editor, type EditorOptions } from "../editing/editor.js";
+import { Editing } from "../kinds/documents/edits.js";
+import { initialOf } from "../kinds/documents/initial.js";
+import { ListEditor } from "../editing/list-editor.js";
+import type {
+  BaseOption,
+  DecideOptions,
+  Document,
+  DocumentUpdateOptions,
+  InitialOptions,
+  SaveOptions,
+} from "../options/documents.js";
+import { DocumentSteps } from "../kinds/documents/steps.js";
+import { DocumentRequests } from "../kinds/documents/update-requests.js";
+
+/**
+ * The documents of a bucket. Create it with `kv.documents(name)`, which sends no request. Writes need the permission to
+ * read too.
+ *
+ * The type parameters after `T` are:
+ * - `Missing`: what the function of `update` gets for a missing key. It is `never` if you set `initial`.
+ * - `In`: what writes accept besides `T`, which is the input type of a schema.
+ * - `Index`: the index names that `find` accepts.
+ */
+export class Documents<T, out Missing extends undefined = undefined, In = never, Index extends string = string> {
+  static {
+    markRaw(this);
+  }
+
+  readonly name: string;
+  /** @internal The same keys as a plain bucket, whose reads return siblings instead of merging them. */
+  readonly bucket: Bucket<T>;
+  readonly #steps: DocumentSteps<T>;
+  readonly #lines: UpdateLines;
+
+  /** @internal */
+  constructor(bucket: Bucket<T>, steps: DocumentSteps<T>, lines: UpdateLines) {
+    this.name = bucket.name;
+    this.bucket = bucket;
+    this.#steps = steps;
+    this.#lines = lines;
+  }
+
+  /**
+   * Returns the document, or undefined if the key has no value. It never rejects because of a conflict. If the schema
+   * rejects the merged value, it returns the newest version that the schema accepts, with a conflict at the path `""`.
+   */
+  get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
+    return this.#call("get", key, options, async ({ steps, key, deadline }, each) => {
+      const read = await steps.read(key, each, deadline);
+      tell(each, read.trace);
+      return steps.foundOf(read, deadline);
+    });
+  }
+
+  /**
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of `initial`,
+   * or else undefined. If another write came first, `change` is called again, so it should have no side effects. If it
+   * throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry,
+   * unless `ttl` is given.
+   *
+   * This is not a lock. During a network partition each side accepts writes, which are merged later.
+   *
+   * Updates of one key that are queued in this client share one write. The `context` that any but the last of them
+   * returns is valid only in this process. A write with that context rejects with a ConditionFailedError if it would
+   * undo one of the later updates.
+   */
+  update(
+    key: Key,
+    change: (current: T) => T | In | Promise<T | In>,
+    options: InitialOptions<T | In> & { readonly initial: T | In },
+  ): Promise<Document<T>>;
+  /**
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the
+   * `initial` of `kv.documents`, or else undefined. If another write came first, `change` is called again, so it should
+   * have no side effects.
+   */
+  update(
+    key: Key,
+    change: (current: T | Missing) => T | In | Promise<T | In>,
+    options?: InitialOptions<T | In>,
+  ): Promise<Document<T>>;
+  update(
+    key: Key,
+    change: (current: T) => T | In | Promise<T | In>,
+    options: InitialOptions<T | In> = NO_OPTIONS,
+  ): Promise<Document<T>> {
+    return this.#call("update", key, options, ({ steps, key, deadline }, each) => {
+      if (typeof change !== "function")
+        throw new ValidationError(
+          "bad-parameter",
+          "update takes a function of the current value; to set fields, use patch",
+        );
+      const requests = new DocumentRequests(steps, each, initialOf(steps.codec, each.initial as T));
+      const changeAny = change as (current: T | undefined) => T | Promise<T>;
+      return this.#lines.update(new Update<T, Document<T>>(steps, requests, key, changeAny, each, deadline));
+    });
+  }
+
+  /**
+   * Replaces the current value. With a `base` or a `context`, the put is a *save*: an edit of the value that was read.
+   * Only the differences are applied, and the changes of others stay. A save keeps the expiry, unless the call or
+   * `kv.documents` has a `ttl`.
+   *
+   * Each read is good for one save, which applies once however often it is sent. To save a further edit of `value`,
+   * pass the result as the next `base`.
+   * @throws ValidationError `context-used` if a different save has come from the same read.
+   */
+  put(key: Key, value: T | In, options: SaveOptions = NO_OPTIONS): Promise<Written> {
+    return this.#call("put", key, options, (editing, each) => editing.put(value as T, each));
+  }
+
+  /**
+   * Applies a patch to the document on one of its replicas, and returns the result. The patch is either `{ increment,
+   * add, remove, set }` or an object with the fields to set. A missing key counts as `initial`, or else as `{}`.
+   */
+  patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
+    return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
+  }
+
+  /**
+   * Resolves conflicts. `answers` maps the path of each conflict to the value to keep, which may be the one that is
+   * already shown. `undefined` removes what is at the path. Conflicts at other paths stay open.
+   *
+   * If a delete conflicts with a concurrent change, `{ "": undefined }` deletes the document, and the result is
+   * undefined.
+   * @throws ValidationError if a path has no conflict.
+   */
+  decide(key: Key, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
+  decide(key: Key, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
+  decide(key: Key, answers: object, options: DecideOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
+    return this.#call("decide", key, options, (editing, each) => editing.decide(answers, each));
+  }
+
+  /**
+   * Deletes the versions that `context` covers, or without a context those that a quorum read finds now. A concurrent
+   * write survives the delete.
+   */
+  delete(key: Key, options: DeleteOptions | SaveOptions = NO_OPTIONS): Promise<Written> {
+    return this.#call("delete", key, options as SaveOptions, async ({ steps, key }, each) => {
+      const { context } = followedBy(steps.codec, each);
+      if (isOfDraft(context)) refuseDraft();
+      const { base: _, ...others } = each;
+      const done = await this.bucket.delete(key, context === undefined ? others : { ...others, context });
+      return { ...done, context: newReadName(readKinds.nothing) + done.context };
+    });
+  }
+
+  /**
+   * Sets the document's TTL in seconds from now (0 means that it never expires), and returns the document. A concurrent
+   * delete wins.
+   */
+  touch(
+    key: Key,
+    ttl: Duration,
+    options: Omit<DocumentUpdateOptions, "ttl" | "ifExists"> = NO_OPTIONS,
+  ): Promise<Document<T> | undefined> {
+    return this.#call("touch", key, options, (editing, { r, w, sloppy, explain }) => {
+      checkOptions({ ttl: ttl ?? null });
+      return editing.touch({ r, w, sloppy, explain, ttl });
+    });
+  }
+
+  /** Reads many keys. The result has one entry for each, in their order; a key that fails does not reject the whole call. */
+  getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Document<T>>[]> {
+    options = copyOfOptions("documents.get", options);
+    const paced = this.#paced();
+    return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
+  }
+
+  /** Writes many keys as `put` does, with results like those of {@link getMany}. */
+  async putMany(
+    entries: Iterable<Entry<T | In> & ItemKey & BaseOption>,
+    options: Omit<PutOptions, "context"> = {},
+  ): Promise<PutOutcome[]> {
+    return putEach<T | In>(this.#paced(), [...entries], copyOfOptions("documents.put", options), true);
+  }
+
+  /**
+   * Reads, writes and deletes many keys. Each operation succeeds or fails on its own. Operations on the same key run in
+   * order, and all others concurrently.
+   */
+  async batch<const O extends readonly (BatchOperation<T | In> & BaseOption)[]>(
+    operations: O,
+    options: BatchOptions = {},
+  ): Promise<BatchOutcomes<O, { get: { readonly found: Document<T> | undefined }; put: Written; delete: Written }>> {
+    return (await runBatch<T | In>(this.#paced(), operations, options)) as never;
+  }
+
+  /** Lists all keys, in no particular order. */
+  keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
+    return this.bucket.keys(options);
+  }
+
+  /**
+   * Lists all documents, in no particular order. Values that are not JSON, or that the schema rejects, are reported at
+   * the end: see `onUnreadable`.
+   */
+  entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
+    return listing(this.#entries(options));
+  }
+
+  async *#entries(
+    options: KeysOptions & CursorOptions & UnreadableOptions,
+  ): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
+    checkOptions(taken("documents.entries", options));
+    yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
+  }
+
+  /**
+   * Lists the documents whose merged value matches in a secondary index, which you declare with `kv.documents(name, {
+   * indexes })`. They come in the order of the index, and then by key and sort key. The list is not a snapshot. While
+   * the index is being built, each page is retried until its timeout.
+   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if
+   * the options don't suit the index.
+   */
+  find(index: Index, options: FindOptions<bigint> = {}): Listing<Listed<Document<T>> & WithCursor> {
+    return listing(this.#find(index, undefined, options));
+  }
+
+  /** Counts the documents that {@link find} would list, without fetching them. */
+  count(index: Index, options: CountOptions<FindOptions<bigint>> = {}): Promise<number> {
+    return this.#count(index, undefined, options);
+  }
+
+  /**
+   * Lists the documents that have conflicts, in no particular order. It reads each key that has concurrent versions.
+   */
+  async *conflicts(options: ListOptions & UnreadableOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
+    checkOptions(taken("conflicts", options));
+    const each = { signal: options.signal, timeout: options.timeout ?? this.#steps.options.timeout };
+    let left = Math.floor(options.limit ?? Infinity);
+    if (left === 0) return;
+    const unreadable = new UnreadableItems(options);
+    for await (const conflict of conflictsOf(this.#steps.transport, this.name, each, true)) {
+      const found = await this.get(conflict, each).catch((error: unknown) => unreadable.add(conflict, error));
+      if (found === undefined || found.questions.length === 0) continue;
+      yield { ...itemKeyOf(conflict), ...found };
+      if (--left === 0) break;
+    }
+    unreadable.throwIfAny();
+  }
+
+  /** Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). */
+  async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
+    checkOptions(taken("documents.watch", options));
+    yield* watchOf(this.#sourceFor(options), options);
+  }
+
+  /** As {@link Bucket.subscribe}: runs a worker that gets every change, also those made while no worker ran. */
+  async subscribe(name: string, handler: ChangeHandler<Document<T>>, options: SubscribeOptions = {}): Promise<void> {
+    checkOptions(taken("documents.subscribe", options));
+    await subscribeTo(this.#sourceFor({}), name, handler, options);
+  }
+
+  /** Deletes a subscription with its backlog, if it exists. */
+  unsubscribe(name: string, options: CallOptions = {}): Promise<void> {
+    return this.bucket.unsubscribe(name, options);
+  }
+
+  /** As {@link Bucket.live}: runs `read`, such as a `find`, again after each change. */
+  live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
+    return this.bucket.live(read, options);
+  }
+
+  /**
+   * Opens an editor for a document. It saves the user's changes as they type, and merges in the changes of others
+   * (docs/guide/browsers.md).
+   */
+  edit(key: Key, options: EditorOptions = {}): Editor<T> {
+    checkOptions(taken("documents.edit", options));
+    return new Editor<T>(this.#steps, copyOfKey(key), options);
+  }
+
+  /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
+  collection(key: string): DocumentCollection<T, Missing, In, Index> {
+    return collectionOf<DocumentCollection<T, Missing, In>>(this, key, {
+      edit: (sort, options) => this.edit(itemOf(key, sort), options),
+      editAll: (options = {}) => {
+        checkOptions(taken("documents.editAll", options));
+        return new ListEditor<T>(this.#steps, key, options);
+      },
+      range: (options = {}) => listing(this.#range(key, options)),
+      // A key that is undefined by mistake must not turn this into a search of the whole bucket.
+      find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),
+      count: (first?: string | object, options: object = {}) =>
+        typeof first === "string" ? this.#count(first, key ?? "", options) : this.#count(undefined, key, first ?? {}),
+    });
+  }
+
+  /** Without an index, it counts a range of the collection `key`. */
+  async #count(index: string | undefined, key: string | undefined, options: FindOptions<bigint>): Promise<number> {
+    const isRange = index === undefined && key !== undefined;
+    options = copyOfOptions(isRange ? "count" : "documents.count", options);
+    checkOptions(taken(isRange ? "count" : "documents.count", options));
+    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
+    const source = this.#sourceFor(options);
+    const each = { ...options, timeout, r };
+    return await countOf(
+      isRange ? rangeList(source, key, each as RangeOptions<T>) : findList(source, index as string, key, each),
+      each,
+    );
+  }
+
+  async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Document<T>> & WithCursor, void> {
+    checkOptions(taken("documents.range", options));
+    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
+    yield* rangeOf(this.#sourceFor(options), key, { ...options, timeout, r });
+  }
+
+  async *#find<Names>(
+    index: string,
+    key: string | undefined,
+    options: FindOptions<bigint>,
+  ): AsyncGenerator<Document<T> & Names & WithCursor, void> {
+    options = copyOfOptions("documents.find", options);
+    checkOptions(taken("documents.find", options));
+    const { timeout = this.#steps.options.timeout, r = this.#steps.options.r } = options;
+    yield* findOf<Document<T>, Names>(this.#sourceFor(options), index, key, { ...options, timeout, r });
+  }
+
+  #sourceFor(options: CallOptions): ValueSource<Document<T>> {
+    const steps = this.#steps;
+    const { name: bucket, transport } = steps;
+    return {
+      bucket,
+      transport,
+      consistent: false,
+      foundOf: (_, read) => steps.foundOf(read, steps.deadline(options)),
+    };
+  }
+
+  #paced(): Documents<T, undefined, In> {
+    const { name, transport, options, initial } = this.#steps;
+    const steps = new DocumentSteps(name, new PacedTransport(transport), options, initial);
+    return new Documents(this.bucket, steps, this.#lines);
+  }
+
+  /**
+   * Runs `work` with what all calls on one key share: it copies the key, validates the options, starts the timeout, and
+   * adds the key to any error.
+   */
+  async #call<O extends CallOptions, R>(
+    call: "get" | "update" | "put" | "patch" | "decide" | "delete" | "touch",
+    key: Key,
+    options: O,
+    work: (editing: Editing<T>, options: O) => Promise<R>,
+  ): Promise<R> {
+    key = copyOfKey(key);
+    const deadline = this.#steps.deadline(options);
+    try {
+      if (options !== NO_OPTIONS) {
+        options = taken(`documents.${call}`, copyOfOptions(`documents.${call}`, options), key);
+        checkOptions(options);
+      }
+      return await work(new Editing(this.#steps, key, deadline), options);
+    } catch (error) {
+      throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);
+    }
+  }
+}

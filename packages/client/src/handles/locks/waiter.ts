@@ -1,0 +1,234 @@
+/**
+ * Gives a lock to the waiting programs in the order of their arrival. Without this, a holder that releases the lock and
+ * acquires it again at once would always beat the waiters, which poll. So waiters enter their IDs in a second key, the
+ * lock's *queue*, and leave a free lock to the first in the queue. Mutual exclusion does not depend on the queue, so
+ * errors of its requests are ignored.
+ */
+import { hashOfText } from "../../base/primitives.js";
+import { timeOutAfter } from "../../base/waits/time.js";
+import type { Found, LockKeys } from "./lock-keys.js";
+
+/** A waiter polls the lock with random pauses, whose upper bound grows from this to `PAUSE_MAX_MS`. */
+const PAUSE_FIRST_MS = 3;
+const PAUSE_MAX_MS = 250;
+/**
+ * The pause between polls includes this fraction of the time that the waiters ahead are expected to take. It also
+ * includes `STILL_SHARE` of the time for which the queue has not moved.
+ */
+const EXPECTED_SHARE = 0.35;
+const STILL_SHARE = 0.2;
+/**
+ * A waiter creates a queue only after it has waited for this long, because a shorter wait is not worth the writes. A
+ * queue that has moved within this time counts as moving.
+ */
+const SHORT_WAIT_MS = 100;
+const QUEUE_TTL_SECONDS = 60;
+/**
+ * The longest that a waiter waits for a request on the queue's key. That key has other owners than the lock, and they
+ * may be down.
+ */
+const QUEUE_PATIENCE_MS = 100;
+
+/**
+ * A waiter's ID and its ticket, a number that gives its position. The queue is stored as a JSON object that maps IDs to
+ * tickets.
+ */
+type QueuedWaiter = readonly [id: string, ticket: number];
+
+export class Waiter {
+  /**
+   * The holder IDs of this waiter's attempts whose write is pending or has ended with an error. Such a write may still
+   * have acquired the lock, so a lock with one of these IDs is this waiter's own.
+   */
+  readonly unanswered = new Set<string>();
+  readonly #key: string;
+  readonly #id = Math.random().toString(36).slice(2, 12);
+  /**
+   * This waiter's position number: one more than the highest in the queue when it first joined. If its entry expires or
+   * is removed, it joins again with the same ticket, and so keeps its position.
+   */
+  #ticket: number | undefined;
+  #isListed = false;
+  /** The waiters ahead of this one, starting with the head of the queue. */
+  #ahead: readonly QueuedWaiter[] = [];
+  /** When the waiter at the head of the queue last changed, or else when this waiter began to wait. */
+  #movedMs = performance.now();
+  /**
+   * The estimated time for the queue to advance by one position. It at most doubles with each observation. Otherwise,
+   * after one long hold, all waiters would pause for so long that they are late for their turn.
+   */
+  #placeMs = 2 * PAUSE_FIRST_MS;
+  /**
+   * For about how long this waiter has seen the lock free, while the same other waiter was at the head of the queue.
+   * That suggests that the other waiter is dead. Calls that ignore the queue, such as `tryLock`, may have held the lock
+   * between two polls.
+   */
+  #idleMs = 0;
+  #lookedMs = 0;
+  /** Whether this waiter has ever seen the lock held, or the queue advance. If not, the waiters ahead may be dead. */
+  #hasSeenLife = false;
+  #hasTried = false;
+  /** The pending request on the queue's key, if any. This promise never rejects. */
+  #request: Promise<void> | undefined;
+
+  constructor(
+    readonly locks: LockKeys,
+    readonly name: string,
+    readonly endMs: number,
+  ) {
+    // The queue's key contains a hash of the lock's name, because the name itself may already have the maximum length
+    // of a key.
+    this.#key = `_queue/${hashOfText(String(name))}`;
+  }
+
+  get pauseMs(): number {
+    const expectedMs = this.#ahead.length * this.#placeMs * EXPECTED_SHARE;
+    const grownMs = this.#stillMs * (this.#ticket === undefined ? 1 : STILL_SHARE);
+    const longestMs = Math.min(PAUSE_FIRST_MS + expectedMs + grownMs, PAUSE_MAX_MS);
+    return (longestMs * (1 + Math.random())) / 2;
+  }
+
+  /**
+   * Polls the queue and the lock, and joins the queue if this waiter has to wait. Returns the lock's value if it is
+   * held, `"promised"` if another waiter goes first, and undefined if this waiter may try to acquire the lock.
+   */
+  async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
+    const read = this.#ask(() => this.locks.get(this.#key, signal));
+    if (this.#ahead.length > 0) {
+      await atMost(QUEUE_PATIENCE_MS, read);
+      signal?.throwIfAborted();
+      // While the queue is advancing, only the waiter at its head reads the lock. Reads by all waiters would slow down
+      // the holder's requests.
+      if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS && !this.#isLastTry) return this.#wait("promised");
+    }
+    const found = await this.locks.get(this.name, signal);
+    await atMost(QUEUE_PATIENCE_MS, read);
+    signal?.throwIfAborted();
+    const nowMs = performance.now();
+    if (found === undefined) this.#idleMs += nowMs - Math.max(this.#lookedMs, this.#movedMs);
+    else this.#hasSeenLife = true;
+    this.#lookedMs = nowMs;
+    if (this.#isLastTry) return found;
+    if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
+    // Join the queue from the second attempt on. Otherwise this waiter might always find the lock free, and always lose
+    // the race to acquire it.
+    if (this.#hasTried) this.#join();
+    this.#hasTried = true;
+    return undefined;
+  }
+
+  /**
+   * Removes this waiter from the queue after it has acquired the lock. It also removes the waiters that it has
+   * overtaken, if they seem dead; any that are alive join again. After a short timeout, that can only be a guess. But
+   * without the guess, the dead entries would stay, and every call with a short timeout would wait for them in vain.
+   * Never rejects.
+   */
+  leave(): Promise<void> {
+    const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
+    return this.#remove([this.#id, ...(seemDead ? this.#ahead.map(([id]) => id) : [])]);
+  }
+
+  /**
+   * Removes this waiter from the queue after it has failed to acquire the lock. The program may exit right afterwards,
+   * so this waits briefly for the removal, until `lastMs` at the latest.
+   */
+  giveUp(lastMs: number): Promise<void> {
+    return atMost(Math.min(QUEUE_PATIENCE_MS, lastMs - performance.now()), this.#remove([this.#id]));
+  }
+
+  async #remove(ids: readonly string[]): Promise<void> {
+    await this.#request;
+    if (this.#ticket === undefined) return;
+    try {
+      const left = await this.#patch(Object.fromEntries(ids.map((id) => [id, null])));
+      if (entriesIn(left).length === 0) await this.locks.delete(this.#key, left.version);
+    } catch {
+      // Ignore the error. The next waiter removes the stale entries, or else they expire with the queue.
+    }
+  }
+
+  /**
+   * Whether the deadline is so near that this is the last attempt. That attempt ignores the queue, and takes the lock
+   * if it is free, as `tryLock` does.
+   */
+  get #isLastTry(): boolean {
+    return performance.now() + PAUSE_FIRST_MS >= this.endMs;
+  }
+
+  get #stillMs(): number {
+    return performance.now() - this.#movedMs;
+  }
+
+  #wait<Obstacle>(obstacle: Obstacle): Obstacle {
+    this.#join();
+    return obstacle;
+  }
+
+  #join(): void {
+    const last = this.#ahead.at(-1);
+    if (this.#isListed || (last === undefined && this.#ticket === undefined && this.#stillMs < SHORT_WAIT_MS)) return;
+    void this.#ask(() => this.#patch({ [this.#id]: (this.#ticket ??= (last?.[1] ?? 0) + 1) }));
+  }
+
+  #patch(entries: Record<string, number | null>): Promise<Found> {
+    return this.locks.patch(this.#key, JSON.stringify(entries), QUEUE_TTL_SECONDS);
+  }
+
+  /**
+   * Sends a request on the queue's key, and updates this waiter's view from the response. If one is already pending, it
+   * returns that instead, so that requests do not pile up while the key's owners are down.
+   */
+  #ask(request: () => Promise<Found | undefined>): Promise<void> {
+    return (this.#request ??= request()
+      .then((queue) => this.#see(entriesIn(queue)))
+      .catch(() => {})
+      .finally(() => (this.#request = undefined)));
+  }
+
+  #see(entries: readonly QueuedWaiter[]): void {
+    const own: QueuedWaiter = [this.#id, this.#ticket ?? Infinity];
+    const ahead = entries.filter((entry) => compareEntries(entry, own) < 0).sort(compareEntries);
+    const places = this.#ahead.length - ahead.length;
+    this.#hasSeenLife ||= places > 0;
+    if (places > 0) this.#placeMs = Math.min(2 * this.#placeMs, Math.max(1, this.#stillMs / places));
+    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) {
+      this.#movedMs = performance.now();
+      this.#idleMs = 0;
+    }
+    this.#ahead = ahead;
+    this.#isListed = entries.some(([id]) => id === this.#id);
+  }
+}
+
+/**
+ * How long the lock must stay free before a waiter assumes that the `ahead` waiters before it are dead, and takes the
+ * lock. The head of the queue may need a whole polling pause to notice the free lock, and this waiter may overestimate
+ * the time by another pause. The second and third in the queue get the same head start over those behind them, so the
+ * order survives two dead waiters.
+ */
+function patienceMsAt(ahead: number): number {
+  return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));
+}
+
+/**
+ * Orders waiters by their tickets, and then by their IDs, because waiters that join concurrently may take the same
+ * ticket.
+ */
+function compareEntries([a, aTicket]: QueuedWaiter, [b, bTicket]: QueuedWaiter): number {
+  return aTicket - bTicket || Number(a > b) - Number(a < b);
+}
+
+/**
+ * Parses the value of a queue's key into its waiters.
+ * @throws if the value is not JSON.
+ */
+function entriesIn(queue: Found | undefined): QueuedWaiter[] {
+  const entries = Object.entries(JSON.parse(queue?.holder ?? "{}") as object);
+  return entries.filter(([, ticket]) => Number.isSafeInteger(ticket));
+}
+
+async function atMost(ms: number, work: Promise<void>): Promise<void> {
+  let cancel = (): void => {};
+  await Promise.race([work, new Promise<void>((wake) => (cancel = timeOutAfter(Math.max(0, ms), wake)))]);
+  cancel();
+}

@@ -1,0 +1,337 @@
+/**
+ * One run of a transaction's function. It records the version of each key that the function reads, and buffers the
+ * writes until the commit. Each request for further keys also checks that the earlier reads are still current, so the
+ * function always sees a consistent snapshot (I379). If they are not, the run is *outdated*, and the function
+ * must run again.
+ */
+import { keyNamesProblem, sharedLimits, valueBytesOf } from "@kvorum/core/client";
+import type { Operation, OperationResult, Transacted } from "@kvorum/core/client";
+import { nextTurn } from "#platform";
+import { secondsOf } from "../../base/durations.js";
+import { errorAt } from "../../base/error-at.js";
+import { contentTypeOf, keeping } from "../../options/kept.js";
+import { taken } from "../../options/known-options.js";
+import type { Source } from "../../values/codecs/edits/source.js";
+import { expiryOf } from "../../port/commands.js";
+import type { ConsistentItems } from "../consistent-collection.js";
+import type { Declaration } from "../../transports/declaration.js";
+import type { ConsistentBucket } from "../consistent-bucket.js";
+import { heldFrom, type Expiry, type Registers } from "../../kinds/registers/registers.js";
+import { KvorumError, ValidationError, type Wait } from "../../base/errors.js";
+import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../../base/key.js";
+import { DeclaringTransport } from "../../transports/declaring.js";
+import type { Deadline } from "../../base/waits/deadline.js";
+import type { Transaction, TransactionPutOptions } from "./transaction.js";
+
+export type Names = Pick<Operation, "bucket" | "key" | "sort">;
+type Place<T> = ConsistentBucket<T> | ConsistentItems<T>;
+/** A key, and what a read has found. */
+type Found = Names & OperationResult;
+
+/** The properties that a new value inherits from the value that it replaces. */
+interface Kept {
+  readonly contentType: string;
+  readonly expiry: Expiry;
+}
+
+export type Send = (operations: readonly Operation[]) => Promise<Transacted>;
+
+export interface RunOptions {
+  readonly deadline: Deadline;
+  /** The client's `closed` signal. A bucket belongs to this client if its transport has the same signal. */
+  readonly closed: AbortSignal;
+  readonly send: Send;
+  /** The run adds to this set the buckets that must be made ordered, if the transaction has to create them. */
+  readonly ordered: Set<string>;
+  /**
+   * The run adds to this set the declared indexes of each bucket that it uses, so that its requests can wait until
+   * those are checked.
+   */
+  readonly declarations: Set<Declaration>;
+}
+
+const ENDED = "the transaction has ended; await all that uses `tx` inside its function";
+
+function nameOf(names: Names): string {
+  return nameOfKey(names.bucket, names);
+}
+
+function namesIn({ bucket, key, sort }: Names): Names {
+  return sort === undefined ? { bucket, key } : { bucket, key, sort };
+}
+
+export class Run implements Transaction {
+  /** The name of a key that another client has changed since this run has read it. */
+  contested: string | undefined;
+  readonly #options: RunOptions;
+  /** Every key that the function has read, written or deleted, by its name. */
+  readonly named = new Map<string, Names>();
+  /**
+   * The items that the function has addressed in two ways: by the key alone, and with the empty sort key. Both forms
+   * share one entry in the other maps, so `finish` validates the second form separately.
+   */
+  readonly #twiceNamed = new Map<string, Names>();
+  readonly #reads = new Map<string, Found>();
+  readonly #writes = new Map<string, Promise<Operation>>();
+  /**
+   * The content type and expiry from the function's last write of each key, which a further put inherits. The entry is
+   * undefined after a delete.
+   */
+  readonly #given = new Map<string, Kept | undefined>();
+  /** The value that `get` has last returned for each key. A put of that key is encoded as an edit of it. */
+  readonly #sources = new Map<string, Source>();
+  /**
+   * The keys that `preload` has read, in case the function asks for them. They belong to the same snapshot as `#reads`,
+   * and move there when they are used.
+   */
+  readonly #spare = new Map<string, Found>();
+  /** Each key that the function has tried to read. */
+  readonly #asked = new Map<string, Names>();
+  /** The keys that the function has asked for, and that the next request will read. */
+  readonly #wanted = new Map<string, Names>();
+  /**
+   * The last request for keys. Requests are sent one after the other, because each checks the versions that the earlier
+   * ones have read.
+   */
+  #reading: Promise<void> = Promise.resolve();
+  /** The calls of `get` that have not settled. */
+  readonly #getting = new Set<Promise<unknown>>();
+  #isFetching = false;
+  #hasReturned = false;
+  #hasEnded = false;
+  #isUsedLate = false;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Whether the next run can probably read all of this run's keys in one request (`preload`), judging by the size of
+   * their values.
+   */
+  get canBePreloaded(): boolean {
+    return this.#asked.size > 0 && valueBytesOf([...this.#reads.values()]) <= sharedLimits.transactionBytesMax / 2;
+  }
+
+  /**
+   * Reads, in one snapshot, all keys that the `earlier` run asked for before it had to be repeated. A function that
+   * reads one key after another then gets them without further requests, so it cannot fail again between two reads.
+   */
+  async preload(earlier: Run, send: Send): Promise<void> {
+    if (!earlier.canBePreloaded) return;
+    const keys = [...earlier.#asked.values()];
+    try {
+      const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
+      for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
+    } catch (error) {
+      // If the values are too large for one request, continue without them, and the function reads them in several. The
+      // earlier run had not seen the sizes of all of them.
+      if (!(error instanceof KvorumError && error.code === "too-large")) throw error;
+    }
+  }
+
+  get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
+    const getting = this.#get(place, key, options);
+    const forget = (): boolean => this.#getting.delete(getting);
+    // Concurrent reads fail together, but the function stops at the first that it awaits. Handle the others here, or
+    // they would end the process as unhandled rejections.
+    getting.then(forget, forget);
+    this.#getting.add(getting);
+    return getting;
+  }
+
+  async #get<T>(place: Place<T>, key: Key, options: object): Promise<T | undefined> {
+    taken("tx.get", options);
+    const { registers, names } = this.#name(place, key);
+    const held = heldFrom(await (this.#writes.get(nameOf(names)) ?? this.#read(names)));
+    if (held === undefined) return undefined;
+    const value = await coded(names, () => registers.decoded(held, this.#options.deadline));
+    this.#sources.set(nameOf(names), { bytes: held.bytes, value });
+    return value;
+  }
+
+  put<T>(place: Place<T>, key: Key, value: T, options: TransactionPutOptions = {}): void {
+    const { registers, names } = this.#name(place, key);
+    const { ttl, expires } = taken("tx.put", options);
+    // Validate the expiry now, so that the error is thrown by the program's `put`, and not by the commit.
+    expiryOf({ ttl: secondsOf(ttl), expires });
+    const name = nameOf(names);
+    // As in `update`, a value that the run has read or written keeps its content type and its expiry.
+    const held = heldFrom(this.#reads.get(name));
+    const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
+    const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
+    const expiry = (ttl ?? expires) === undefined && kept !== undefined ? kept.expiry : { ttl, expires };
+    const bytes = coded(names, () =>
+      registers.encoded(value, held?.version, this.#options.deadline, this.#sources.get(name)),
+    );
+    const write = Promise.resolve(bytes).then((each) => registers.putOperation(names, each, contentType, expiry));
+    // Avoid an unhandled rejection if the codec fails. `operations` awaits this promise, and throws the error then.
+    write.catch(() => {});
+    this.#writes.set(name, write);
+    this.#given.set(name, { contentType, expiry });
+  }
+
+  delete<T>(place: Place<T>, key: Key, options: object = {}): void {
+    taken("tx.delete", options);
+    const { names } = this.#name(place, key);
+    this.#writes.set(nameOf(names), Promise.resolve({ op: "delete", ...names }));
+    this.#given.set(nameOf(names), undefined);
+    this.#sources.delete(nameOf(names));
+  }
+
+  /**
+   * What a timeout would be blamed on: `read` while the function is waiting for the cluster, and otherwise the function
+   * itself (`change`).
+   */
+  get waitsFor(): Wait {
+    return this.#isFetching ? "read" : "change";
+  }
+
+  /** Whether the client must call the function again. */
+  get isOutdated(): boolean {
+    return this.contested !== undefined;
+  }
+
+  /**
+   * Sends operations whose conditions say that this run's reads are still current. If a condition fails, it sets
+   * `contested`, so that the function runs again.
+   */
+  async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
+    const { failed, results } = await send(operations);
+    // If several keys have changed, take the smallest name, so that all clients choose the same key, in whichever order
+    // they use them.
+    this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
+    return results;
+  }
+
+  get namesRead(): string[] {
+    return [...this.#reads.keys()];
+  }
+
+  get namesWritten(): string[] {
+    return [...this.#writes.keys()];
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /**
+   * Ends a run whose function has returned, after waiting for the reads that the function has not awaited. If code that
+   * continues after such a read uses the transaction, this throws. Those late calls do not throw themselves, because
+   * nobody awaits their promise, and an unhandled rejection would end the process.
+   */
+  async finish(): Promise<void> {
+    this.#hasReturned = true;
+    do {
+      await Promise.all(this.#getting);
+      await new Promise<void>(nextTurn);
+    } while (this.#getting.size > 0);
+    this.end();
+    if (this.#isUsedLate) refuse(ENDED);
+    // An item that was addressed both with and without the empty sort key may have been sent only without it. Send it
+    // with the sort key too, because a bucket that is not ordered must reject that (I436).
+    if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
+  }
+
+  /**
+   * Returns the operations of the commit: the writes, on the condition that all keys that were read are unchanged. The
+   * list is empty if there are no writes.
+   */
+  async operations(): Promise<Operation[]> {
+    if (this.#writes.size === 0) return [];
+    const writes = await Promise.all(this.#writes.values());
+    const checks = [...this.#reads.values()].filter((found) => !this.#writes.has(nameOf(found))).map(checkOf);
+    const guarded = writes.map((write) => {
+      const found = this.#reads.get(nameOf(write));
+      return found === undefined ? write : { ...checkOf(found), ...write };
+    });
+    return [...guarded, ...checks];
+  }
+
+  #name<T>(place: Place<T>, key: Key): { registers: Registers<T>; names: Names } {
+    const registers = (place as Partial<ConsistentBucket<T>> | undefined)?.registers;
+    if (registers?.transport.closed !== this.#options.closed)
+      throw new ValidationError(
+        "bad-parameter",
+        "a transaction accepts only buckets from the same client's consistentBucket()",
+      );
+    if (this.#hasEnded) refuse(ENDED);
+    this.#isUsedLate = this.#hasReturned;
+    const item = "key" in place ? itemOf(place.key, key as string) : itemKeyOf(key);
+    const names = { bucket: registers.name, ...item };
+    refuse(keyNamesProblem(names));
+    if (registers.wantsOrder(item)) this.#options.ordered.add(names.bucket);
+    if (registers.transport instanceof DeclaringTransport)
+      this.#options.declarations.add(registers.transport.declaration);
+    const { transactionKeysMax } = sharedLimits;
+    if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
+      refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, item)} is one more`);
+    if ((this.named.get(nameOf(names)) ?? names).sort !== names.sort)
+      this.#twiceNamed.set(nameOf(names), { ...names, sort: "" });
+    this.named.set(nameOf(names), names);
+    return { registers, names };
+  }
+
+  async #read(names: Names): Promise<Found> {
+    const name = nameOf(names);
+    this.#asked.set(name, names);
+    const known = this.#reads.get(name) ?? this.#spare.get(name);
+    if (known !== undefined) {
+      this.#reads.set(name, known);
+      return known;
+    }
+    const fetch = (): Promise<void> => this.#fetch();
+    // A failed request fails the reads that wait for it, but not those that the function begins later.
+    if (this.#wanted.size === 0) this.#reading = this.#reading.then(fetch, fetch);
+    this.#wanted.set(name, names);
+    await this.#reading.catch((error: unknown) => {
+      // Do not preload this key in the next run. The function may catch this error, but the same error in `preload`
+      // would fail the whole transaction.
+      if (!this.isOutdated) this.#asked.delete(name);
+      throw error;
+    });
+    return this.#reads.get(name) as Found;
+  }
+
+  async #fetch(): Promise<void> {
+    const wanted = [...this.#wanted.values()].filter((names) => !this.#reads.has(nameOf(names)));
+    this.#wanted.clear();
+    if (wanted.length === 0) return;
+    // Discard the preloaded values that the function has not used. This request reads a later snapshot, in which they
+    // may have changed.
+    this.#spare.clear();
+    const gets = wanted.map((names): Operation => ({ op: "get", ...names }));
+    const sent = this.sendChecked([...gets, ...[...this.#reads.values()].map(checkOf)], this.#options.send);
+    this.#isFetching = true;
+    const results = await sent.finally(() => (this.#isFetching = false));
+    if (this.isOutdated)
+      throw new KvorumError("transaction-conflict", "a key has changed since it was read, so the function runs again");
+    for (const [at, names] of wanted.entries()) this.#reads.set(nameOf(names), { ...names, ...results[at] });
+  }
+}
+
+/**
+ * Runs `code`, a call of the codec, and adds the key's name to its ValidationError. The error would otherwise not say
+ * which of the transaction's keys it is about.
+ */
+function coded<T>(names: Names, code: () => T | Promise<T>): T | Promise<T> {
+  const locate = (error: unknown): never => {
+    throw error instanceof ValidationError ? errorAt(shownKey(names.bucket, names), error) : error;
+  };
+  try {
+    const given = code();
+    return given instanceof Promise ? given.catch(locate) : given;
+  } catch (error) {
+    return locate(error);
+  }
+}
+
+function checkOf(found: Found): Operation {
+  const { version } = found;
+  return { op: "check", ...namesIn(found), ...(version === undefined ? { ifAbsent: true } : { ifVersion: version }) };
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+}

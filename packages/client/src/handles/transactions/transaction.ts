@@ -1,0 +1,52 @@
+/** The types of the `tx` object that `kv.transaction` passes to its function, and of its options. */
+import type { Duration } from "../../base/durations.js";
+import type { CallOptions } from "../../options/buckets.js";
+import type { ConsistentItems } from "../consistent-collection.js";
+import type { ConsistentBucket } from "../consistent-bucket.js";
+import type { Key } from "../../base/key.js";
+
+/**
+ * Reads and writes up to 100 keys in strongly consistent buckets, or items in their collections. It is valid until the
+ * transaction's function has ended.
+ */
+export interface Transaction {
+  /**
+   * Returns the key's value, or undefined if it has none. All reads in one run of the function see the same snapshot,
+   * plus the transaction's own writes. Reads that begin together, as in `Promise.all`, share one request.
+   */
+  get<T>(bucket: ConsistentBucket<T>, key: Key): Promise<T | undefined>;
+  get<T>(collection: ConsistentItems<T>, sort: string): Promise<T | undefined>;
+  /**
+   * Writes the value when the transaction commits. Without `ttl` and `expires`, a key that the function has already
+   * read or written keeps its expiry, as in `update`. Any other key gets the bucket's time to live.
+   */
+  put<T, In = never>(
+    bucket: ConsistentBucket<T, In>,
+    key: Key,
+    value: NoInfer<T | In>,
+    options?: TransactionPutOptions,
+  ): void;
+  put<T, In = never>(
+    collection: ConsistentItems<T, In>,
+    sort: string,
+    value: NoInfer<T | In>,
+    options?: TransactionPutOptions,
+  ): void;
+  /** Deletes the key when the transaction commits. */
+  delete<T>(bucket: ConsistentBucket<T>, key: Key): void;
+  delete<T>(collection: ConsistentItems<T>, sort: string): void;
+}
+
+export interface TransactionPutOptions {
+  /** Seconds until the value expires; 0: never. */
+  readonly ttl?: Duration | undefined;
+  /** When the value expires, in milliseconds since the epoch. Use it in place of `ttl`. */
+  readonly expires?: number | undefined;
+}
+
+/**
+ * The options of `kv.transaction`. `timeout` covers all runs of the function, and is 30,000 ms by default. Each single
+ * request is limited by the client's timeout, but is retried if other transactions were holding its keys, or if its
+ * outcome is unknown.
+ */
+export interface TransactionOptions extends CallOptions {}

@@ -1,0 +1,191 @@
+/**
+ * Runs a transaction's function and commits its writes, with optimistic concurrency control. If another client has
+ * changed a key that the function has read, the function runs again (decision 70).
+ */
+import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } from "@kvorum/core/client";
+import { msOf } from "../../base/durations.js";
+import { now } from "../../base/waits/time.js";
+import { contentionPauseMs } from "./contention.js";
+import type { Declaration } from "../../transports/declaration.js";
+import type { ConsistentKinds } from "../../kinds/registers/kinds.js";
+import { KvorumError, TimeoutError, ValidationError } from "../../base/errors.js";
+import type { Transport } from "../../port/transport.js";
+import { pause } from "../../base/waits/aborts.js";
+import { Deadline } from "../../base/waits/deadline.js";
+import { DrawnKey } from "../../port/drawn-key.js";
+import { KeyTurns, type KeyTurn } from "./key-turns.js";
+import { sendReads } from "./reading.js";
+import { Reservation, type Naming } from "../../calls/reservation.js";
+import { Run, type Send } from "./run.js";
+import { settled } from "./settled.js";
+import type { Transaction, TransactionOptions } from "./transaction.js";
+
+type Work<R> = (tx: Transaction) => R | Promise<R>;
+
+/** The transactions of one client. */
+export class Transactions {
+  readonly #turns = new KeyTurns();
+
+  constructor(
+    readonly transport: Transport,
+    readonly kinds: ConsistentKinds,
+    readonly clientTimeoutMs?: number,
+  ) {}
+
+  get requestTimeoutMs(): number {
+    return this.clientTimeoutMs ?? this.transport.defaultTimeoutMs;
+  }
+
+  async run<R>(work: Work<R>, { timeout, signal }: TransactionOptions): Promise<R> {
+    if (typeof work !== "function")
+      throw new ValidationError("bad-parameter", "it takes a function, such as async (tx) => { … }");
+    const { closed } = this.transport;
+    const timeoutMs = msOf(timeout) ?? Math.max(sharedLimits.clientTransactionTimeoutMs, this.requestTimeoutMs);
+    const deadline = new Deadline(timeoutMs, { signal, closed });
+    const begunMs = now();
+    let earlier: Run | undefined;
+    let turn: KeyTurn | undefined;
+    let reservation: Reservation | undefined;
+    let isWriter = false;
+    let losses = 0;
+    const ordered = new Set<string>();
+    const declarations = new Set<Declaration>();
+    // Send all requests of this transaction to the same coordinator. Each member has to detect for itself that a
+    // proposer has died, so with one coordinator the transaction waits for that only once.
+    const affinity = Math.random();
+    let requests = 0;
+    const sender =
+      (naming: Naming, reserved?: Reservation): Send =>
+      (operations) =>
+        this.#send(
+          operations,
+          deadline,
+          reserved?.naming(operations) ?? { ...naming, affinity, isNextStep: requests++ > 0 },
+          ordered,
+          declarations,
+        );
+    // Queues the commit behind this client's other transactions on the same keys, because overlapping commits would
+    // keep the members busy with waits and aborts. Returns false if one of those may write a key that this run has
+    // read, so that the function should run again instead.
+    const mayCommit = async (run: Run): Promise<boolean> => {
+      if (turn !== undefined) return true;
+      const names = [...run.named.keys()];
+      const isTaken = this.#turns.isTaken(names);
+      const wouldLose = this.#turns.mayChange(run.namesRead);
+      // If the function must run again, it may write different keys, so count all its keys as written.
+      turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
+      if (wouldLose) return false;
+      if (isTaken) await deadline.within("turn", turn.begun);
+      return true;
+    };
+    try {
+      for (; ; losses++) {
+        const runBegunMs = now();
+        const run = new Run({ deadline, closed, ordered, declarations, send: sender({}) });
+        try {
+          if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
+          const commit = sender({ drawnKey: new DrawnKey() }, reservation);
+          const ended = await this.#attempt(run, work, deadline, mayCommit, commit);
+          if (ended !== undefined) return ended.result;
+        } finally {
+          reservation?.release();
+        }
+        earlier = run;
+        isWriter ||= run.namesWritten.length > 0;
+        turn ??= this.#turns.take([...run.named.keys()]);
+        // Faster writers could change a key between this transaction's reads and its commit forever. A reservation
+        // makes them wait during the next run.
+        const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
+        reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
+        // The first failure may be caused by another transaction of this client, so wait for those that are queued
+        // ahead. Later failures are caused by other clients, so back off. With a reservation no pause is needed,
+        // because the member queues the next read.
+        const nowMs = now();
+        if (losses === 0) await deadline.within("turn", turn.begun);
+        else if (reservation === undefined)
+          await pause(contentionPauseMs(losses, nowMs - runBegunMs, nowMs - begunMs, timeoutMs), deadline.ends);
+      }
+    } catch (error) {
+      if (!(error instanceof TimeoutError) || now() < deadline.endMs - 1) throw error;
+      if (losses === 0 && error.waitedFor !== "turn") throw error;
+      const message =
+        `it timed out after ${timeoutMs} ms, in run ${losses + 1} of its function, because of contention with ` +
+        "other transactions or writes on its keys";
+      throw new TimeoutError(message, timeoutMs, { effect: error.effect });
+    } finally {
+      turn?.end();
+    }
+  }
+
+  /** Runs the function once, and commits its writes. Returns undefined if the function must run again. */
+  async #attempt<R>(
+    run: Run,
+    work: Work<R>,
+    deadline: Deadline,
+    mayCommit: (run: Run) => Promise<boolean>,
+    commit: Send,
+  ): Promise<{ result: R } | undefined> {
+    let result: R;
+    try {
+      result = await deadline.within(() => run.waitsFor, (async () => work(run))());
+      await run.finish();
+    } catch (error) {
+      if (run.isOutdated) return undefined;
+      throw error;
+    } finally {
+      run.end();
+    }
+    if (run.isOutdated) return undefined;
+    const operations = await run.operations();
+    if (operations.length === 0) return { result };
+    if (!(await mayCommit(run))) return undefined;
+    await run.sendChecked(operations, commit);
+    return run.isOutdated ? undefined : { result };
+  }
+
+  #send(
+    operations: readonly Operation[],
+    deadline: Deadline,
+    options: Naming,
+    ordered: ReadonlySet<string>,
+    declarations: ReadonlySet<Declaration>,
+  ): Promise<Transacted> {
+    const wait = operations.some(isWrite) ? "write" : "read";
+    const transact: Send = (some) => {
+      const queueMs = deadline.left(wait);
+      const timeoutMs = Math.min(queueMs, this.requestTimeoutMs);
+      const each = { timeoutMs, queueMs, signal: deadline.ends.signal, ...options };
+      options = { ...options, isNextStep: true };
+      return this.transport.transact(some, each);
+    };
+    const { kinds } = this;
+    const onlyReads = wait === "read" && options.reservation === undefined;
+    let send = (): Promise<Transacted> =>
+      onlyReads ? sendReads(operations, transact, kinds, deadline) : transact(operations);
+    for (const declaration of declarations) {
+      const inner = send;
+      send = () => (declaration.isReady(wait) ? inner() : declaration.prepare(wait, deadline).then(inner));
+    }
+    for (const name of new Set(operations.map(({ bucket }) => bucket))) {
+      const inner = send;
+      send = onlyReads
+        ? () => kinds.ensureOnce(name, ordered.has(name), deadline).then(inner)
+        : () => kinds.using(name, ordered.has(name), deadline, inner);
+    }
+    return settled(send, deadline, wait).catch((error: unknown) => {
+      throw withKeyNamed(error, operations);
+    });
+  }
+}
+
+/**
+ * Rewrites a node's error that begins with "operation 3", so that it names that operation's bucket and key. The program
+ * has never seen these numbers.
+ */
+function withKeyNamed(error: unknown, operations: readonly Operation[]): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const [start, index] = /^operation (\d+)/.exec(error.message) ?? [];
+  const operation = operations[Number(index)];
+  if (operation !== undefined) error.message = shownNames(operation) + error.message.slice(start?.length);
+  return error;
+}

@@ -1,0 +1,278 @@
+/**
+ * The writes of a document other than `update` and `delete`: `put`, `patch`, `touch` and `decide`. The owner merges
+ * them with concurrent writes, so they need not wait in the client's queue of updates. Only a patch may run as an
+ * update.
+ */
+import { parsePatch, patchRulesProblem, saveIdOf } from "@kvorum/core/client";
+import { writingOf } from "../../options/asked.js";
+import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, startOr, type Typed } from "../plain/checked-patch.js";
+import { tell, writtenOf, type Written } from "../../calls/found.js";
+import { keeping } from "../../options/kept.js";
+import type { PatchOptions, PutOptions } from "../../options/buckets.js";
+import { afterPatch, patchBody } from "../plain/patch.js";
+import { encodedAfter } from "../../calls/sources.js";
+import { accepted, encoded } from "../../calls/values.js";
+import { copyWithOrigins } from "../../values/codecs/edits/origins.js";
+import { JSON_TYPE, jsonCodec } from "../../values/codecs/json-codec.js";
+import { aidsOf, type ExactFormat } from "../../values/codecs/merge-aids.js";
+import { readWith } from "../../values/codecs/rounded.js";
+import { strictText } from "../../values/codecs/utf8.js";
+import { KvorumError, ValidationError } from "../../base/errors.js";
+import { clusterKeyOf, type Key } from "../../base/key.js";
+import { recall } from "../../values/merging/memory.js";
+import { recentRead, recordOfCreation, rememberState } from "../../values/merging/recent-reads.js";
+import { NO_RULES } from "../../values/merging/rules.js";
+import {
+  BASE_NEEDED,
+  CONTEXT_USED,
+  newReadName,
+  readKinds,
+  readNameIn,
+  withoutReadName,
+} from "../../base/results/read-names.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import type { UpdateLines } from "../../calls/updating/update-line.js";
+import { inTime, type Deadline } from "../../base/waits/deadline.js";
+import { asBase, followedBy } from "./bases.js";
+import { checkDecision, storedAnswers, type Answered } from "./checked-answers.js";
+import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
+import type { DecideOptions, Document, SaveOptions } from "../../options/documents.js";
+import { deleting } from "../../calls/own-deletes.js";
+import { editedAlone } from "./refused-merge.js";
+import type { DocumentSteps, Edit } from "./steps.js";
+import { DocumentRequests } from "./update-requests.js";
+
+const LIST_START = /* @__PURE__ */ "[".charCodeAt(0);
+
+/** Carries out one call of `put`, `patch`, `touch` or `decide` on one key. */
+export class Editing<T> {
+  #lastRead: ReadResult | undefined;
+
+  constructor(
+    readonly steps: DocumentSteps<T>,
+    readonly key: Key,
+    readonly deadline: Deadline,
+  ) {}
+
+  /** A save without an idempotency key is identified by the name of its read, so a resend applies once (I1680). */
+  async put(value: T, options: SaveOptions): Promise<Written> {
+    const { steps } = this;
+    const { context, json } = followedBy(steps.codec, options);
+    const readName = readNameIn(context);
+    if (readName?.[0] === readKinds.unstored && json === undefined)
+      throw new ValidationError("bad-parameter", BASE_NEEDED);
+    const isNamed = readName !== undefined && options.idempotencyKey === undefined;
+    const operationId = isNamed ? saveIdOf(steps.transport.primitives, readName) : undefined;
+    const token = withoutReadName(context);
+    // The versions that were read tell more than their value, so they are sent instead if this process has them.
+    const needsBase = readName?.[0] === readKinds.unstored || recall(token, "state") === undefined;
+    try {
+      return token === null || token === "" || readName?.[0] === readKinds.nothing
+        ? await this.#create(value, options, operationId, options.idempotencyKey ?? readName)
+        : await this.#save(value, { ...options, context: token }, operationId, needsBase ? json : undefined);
+    } catch (error) {
+      if (!isNamed || !(error instanceof KvorumError) || error.code !== "idempotency-mismatch") throw error;
+      throw new ValidationError("context-used", CONTEXT_USED, { effect: error.effect, trace: error.trace });
+    }
+  }
+
+  async patch(asked: unknown, options: PatchOptions, lines: UpdateLines): Promise<Document<T>> {
+    const { steps, key, deadline } = this;
+    const patch = patchBody(steps.codec, asked, options.mergePatch);
+    const given = inTime(steps.initial?.(), deadline);
+    const initial = given instanceof Promise ? await given : given;
+    const edit = { action: "patch", bytes: patch.bytes, contentType: patch.type, initial: initial?.bytes } as const;
+    if (!this.#hasSchema) return standing(await this.#write(edit, options));
+    const read = await this.#read(options);
+    const parsed = parsePatch(patch.type, strictText.decode(patch.bytes));
+    const problem = parsed.ok
+      ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
+      : parsed.reason;
+    const old = await steps.viewOf(read, deadline);
+    // A missing document starts from `initial` and the schema's defaults.
+    const firstValue = async (): Promise<Typed | undefined> =>
+      old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
+    // Run the patch in the client, as an update, unless the document has conflicts. An update sends only the resulting
+    // value, from which the owner could not tell that the patch assigns a conflicting path, and so resolves its
+    // conflict.
+    if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
+      const defaults = initial === undefined ? await firstValue() : undefined;
+      const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
+      return lines.update(patchAsUpdate<T, Document<T>>(steps, requests, { key, patch, options }, deadline));
+    }
+    const { r, w, sloppy, idempotencyKey } = options;
+    const storeStart = async (start: Typed): Promise<unknown> => {
+      if (old === undefined || problem !== undefined) return undefined;
+      const writing = { r, w, sloppy, context: old.version, ...keeping(old.expires) };
+      return steps.write(key, { ...start, action: "put", only: old.only, read: read.body }, writing, deadline);
+    };
+    const first = await firstValue();
+    const bytes =
+      old === undefined && options.ifExists
+        ? patch.bytes
+        : await preparePatch(steps, key, { patch, old: old ?? first, idempotencyKey, storeStart }, deadline);
+    const sent = { ...edit, bytes, initial: first?.bytes, only: old?.only };
+    return standing(await this.#write(sent, options));
+  }
+
+  async touch(options: PatchOptions): Promise<Document<T> | undefined> {
+    const view = this.#hasSchema ? await this.steps.viewOf(await this.#read(options), this.deadline) : undefined;
+    // Decode before the write. The result is decoded too, and a call that fails on the schema must not have written
+    // anything.
+    if (view !== undefined) await this.steps.decoded(view, this.deadline);
+    return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
+  }
+
+  async decide(answers: object, options: DecideOptions): Promise<Document<T> | undefined> {
+    const isObject = typeof answers === "object" && answers !== null && !Array.isArray(answers);
+    const entries: [string, unknown][] = isObject ? Object.entries(answers) : [];
+    if (entries.length === 0)
+      throw new ValidationError(
+        "bad-parameter",
+        'decide takes the paths of conflicts with the values to keep, such as { "/title": "Rome" }',
+      );
+    const { steps, deadline } = this;
+    const context = writtenContext(withoutReadName(followedBy(steps.codec, options).context));
+    if (context === null || context === "")
+      throw new ValidationError("bad-parameter", "the read found no document, so it has shown no conflict to resolve");
+    const format = jsonCodec(this.#hasSchema, true);
+    const listOf = (all: Answered): unknown =>
+      all.map(([path, value]) => (value === undefined ? [path] : [path, value]));
+    const isDelete = entries.some(([path, value]) => path === "" && value === undefined);
+    const send = async (bytes: Uint8Array): Promise<Document<T> | undefined> => {
+      const write = (): Promise<Document<T> | undefined> =>
+        this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context });
+      if (!isDelete) return standing(await write());
+      return deleting(
+        steps.transport.state.editors.holdSaves(steps.name, this.key),
+        write,
+        (found) => found === undefined,
+      );
+    };
+    const asGiven = encoded(format, listOf(entries), context) as Uint8Array;
+    if (!this.#hasSchema) return send(asGiven);
+
+    const given = copyWithOrigins(entries);
+    const current = await this.#read(options);
+    const seen = recentRead(context)?.read ?? current;
+    const view = await steps.viewOf(seen, deadline);
+    if (view === undefined || (isDelete && seen.deletes.length > 0)) return send(asGiven);
+    const stored = await deadline.within("codec", storedAnswers(steps.codec, seen, view, given));
+    const bytesOf = (value: unknown): Uint8Array =>
+      (aidsOf(format).exact as ExactFormat).encode(value, readWith(context));
+    if (view.only === undefined) {
+      const bytes = bytesOf(listOf(stored));
+      for (const read of new Set([seen, current])) await checkDecision(steps.codec, read, bytes, deadline);
+      return send(bytes);
+    }
+    // The schema rejects the merged value. The cluster has no schema, and so does not know of this conflict. It is
+    // resolved by a put that replaces all versions.
+    if (entries.some(([path, value]) => path !== "" || value === undefined))
+      throw new ValidationError(
+        "bad-parameter",
+        'the schema rejects the merged value, so the only conflict is at "", and it needs a value',
+      );
+    const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
+    await accepted(steps.codec, whole, deadline);
+    // One of the versions is a delete, and a put would leave the conflict with it open.
+    if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
+    const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
+    return standing(await this.#write({ ...whole, action: "put" }, writing));
+  }
+
+  /**
+   * Writes a document that the caller has found missing, so the write replaces no version. It first reads from any one
+   * replica, only to learn the bucket's merge rules, which the change record needs.
+   */
+  async #create(
+    given: T,
+    options: PutOptions,
+    operationId: Uint8Array | undefined,
+    name: string | undefined,
+  ): Promise<Written> {
+    const { steps, key, deadline } = this;
+    const first = inTime(steps.initial?.(), deadline);
+    // A schema that is asynchronous lets the program go on, and change the value.
+    if (first instanceof Promise) given = copyWithOrigins(given);
+    const initial = (first instanceof Promise ? await first : first)?.bytes;
+    const value = await steps.encoded(given, undefined, deadline, initial && { bytes: initial });
+    // A write may succeed where a read fails, so go on without a change record then. Fewer parts of the value merge
+    // automatically, but none is lost.
+    const readAny = (): Promise<ReadResult | undefined> =>
+      this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
+    const read = await readAny();
+    const writing = writingOf({ ...options, context: null }, steps.options, JSON_TYPE);
+    writing.operationId = operationId;
+    writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, name, initial);
+    writing.timeoutMs = deadline.left("write");
+    const written = writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
+    // If the value may contain a list, read the new version and remember it. The next save sends it along, in case the
+    // owner lacks it. Otherwise an edit of the list would conflict with every concurrent edit of it.
+    const after = value.includes(LIST_START) ? await readAny() : undefined;
+    if (after?.contextText === written.context) rememberState(written.context, after);
+    return asBase({ ...written, context: newReadName(readKinds.value) + written.context }, steps.codec, value);
+  }
+
+  /** Writes an edit of the read that has `options.context`, or without one replaces the document. */
+  async #save(
+    value: T,
+    options: PutOptions,
+    operationId: Uint8Array | undefined,
+    json: Uint8Array | undefined,
+  ): Promise<Written> {
+    const { steps, key, deadline } = this;
+    const draft = draftOf(options.context);
+    const context = writtenContext(options.context) ?? undefined;
+    const base = draft ? undefined : json;
+    const source = draft?.seen ?? base;
+    const given =
+      context && !source
+        ? this.#encodedAfter(value, context, options)
+        : steps.encoded(value, context, deadline, source && { bytes: source });
+    const seen = given instanceof Promise ? await given : given;
+    const bytes = draft ? rebased(draft, seen) : seen;
+    const read = this.#hasSchema && !base ? (this.#lastRead ?? recentRead(context)?.read) : undefined;
+    const only =
+      read && read.siblings.length > 1 ? editedAlone(read, await steps.viewOf(read, deadline), bytes) : undefined;
+    const edit = { action: "put", bytes, contentType: JSON_TYPE, only, base, operationId } as const;
+    const done = writtenOf(options, await steps.write(key, edit, { ...options, context }, deadline));
+    const name = newReadName(done.context === context ? readKinds.unstored : readKinds.value);
+    const next = draft ? draftContext(done.context, { ...draft, seen, written: bytes }) : done.context;
+    const result = { ...done, context: name + next };
+    return only === undefined ? asBase(result, steps.codec, bytes) : result;
+  }
+
+  get #hasSchema(): boolean {
+    return aidsOf(this.steps.codec).schema !== undefined;
+  }
+
+  async #read({ r, sloppy }: PatchOptions): Promise<ReadResult> {
+    return (this.#lastRead = await this.steps.read(this.key, { r, sloppy }, this.deadline));
+  }
+
+  #encodedAfter(value: T, context: string, { sloppy }: PutOptions): Uint8Array | Promise<Uint8Array> {
+    const { steps, key, deadline } = this;
+    const read = (r?: number): Promise<ReadResult> => this.#read({ r, sloppy });
+    const shown = async (now: ReadResult): Promise<Uint8Array | undefined> =>
+      now.versions.length > 1 ? (await steps.viewOf(now, deadline))?.bytes : undefined;
+    return encodedAfter(steps, value, { context, key: clusterKeyOf(steps, key), read, shown }, deadline);
+  }
+
+  /**
+   * Sends a write, and returns the whole document as it is afterwards. The caller has then seen every version that the
+   * returned context covers.
+   */
+  async #write(edit: Edit, options: PutOptions): Promise<Document<T> | undefined> {
+    const { steps, key, deadline } = this;
+    const { after, trace } = await steps.write(key, edit, options, deadline);
+    tell(options, trace);
+    return afterPatch(() => steps.foundOf(after, deadline, trace));
+  }
+}
+
+function standing<T>(document: Document<T> | undefined): Document<T> {
+  if (document !== undefined) return document;
+  throw new KvorumError("not-found", "the write was applied, but the document was deleted or has expired since", {
+    effect: "unknown",
+  });
+}

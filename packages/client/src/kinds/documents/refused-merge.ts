@@ -1,0 +1,27 @@
+/**
+ * If a schema rejects the merged value of a document, a read shows one valid version instead. This file decides what a
+ * put after such a read replaces (I633).
+ */
+import { isJsonObject, memberOf, parseJson, sameJson, type Json } from "@kvorum/core/client";
+import { strictText } from "../../values/codecs/utf8.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import { shownBy, type View } from "./view.js";
+
+/**
+ * Returns the dot of the version that the caller was shown, if the put should replace only that version and keep its
+ * siblings. Returns undefined if the put replaces all versions. That is the case if `written` changes a part that the
+ * other versions have changed too, because the caller has then merged them by hand.
+ */
+export function editedAlone(read: ReadResult, view: View | undefined, written: Uint8Array): string | undefined {
+  if (view?.only === undefined) return undefined;
+  const [shown, next] = [view.bytes, written].map((bytes) => parseJson(strictText.decode(bytes)));
+  return shown?.ok && next?.ok && !overlaps(shown.value, next.value, shownBy(read)?.value) ? view.only : undefined;
+}
+
+/** Whether some part of `shown` is changed both by the caller (in `next`) and by the other versions (in `merged`). */
+function overlaps(shown: Json | undefined, next: Json | undefined, merged: Json | undefined): boolean {
+  if (sameJson(shown, next) || sameJson(shown, merged)) return false;
+  if (!isJsonObject(shown) || !isJsonObject(next) || !isJsonObject(merged)) return true;
+  const names = [...Object.keys(shown), ...Object.keys(next)];
+  return names.some((name) => overlaps(memberOf(shown, name), memberOf(next, name), memberOf(merged, name)));
+}

@@ -1,0 +1,241 @@
+/** The building blocks of all calls on documents: sending reads and writes, and encoding and decoding values. */
+import {
+  followingContext,
+  operationIdOf,
+  READ_ON_REQUEST,
+  sharedLimits,
+  type DocumentWrite,
+  type Trace,
+} from "@kvorum/core/client";
+import { readingOf, writingOf } from "../../options/asked.js";
+import { msOf } from "../../base/durations.js";
+import type { BucketOptions, CallOptions, PatchOptions, PutOptions, ReadOptions } from "../../options/buckets.js";
+import { rememberSource } from "../../calls/sources.js";
+import { encodedEdit } from "../../calls/values.js";
+import type { Codec } from "../../values/codecs/codec.js";
+import type { Source } from "../../values/codecs/edits/source.js";
+import { startOf } from "../../values/codecs/edits/start.js";
+import { schemaOf } from "../../values/codecs/merge-aids.js";
+import { contextBytes, contextText } from "../../base/results/context-text.js";
+import { KvorumError, ValidationError } from "../../base/errors.js";
+import type { Key } from "../../base/key.js";
+import { recall } from "../../values/merging/memory.js";
+import { recordOfCreation, rememberRead, rememberState, rememberWritten } from "../../values/merging/recent-reads.js";
+import { isPageEnding } from "../../base/platform/page-end.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import type { GetOptions, WriteResult } from "../../port/request-options.js";
+import type { Transport } from "../../port/transport.js";
+import type { Held, Initial, Target } from "../../calls/updating/target.js";
+import { after } from "../../base/waits/after.js";
+import { Deadline, inTime } from "../../base/waits/deadline.js";
+import type { Document } from "../../options/documents.js";
+import { documentOf, valueIn, viewOf, type View } from "./view.js";
+
+/**
+ * The bytes of a frame that are reserved for everything in a write request except its value and the versions that were
+ * read.
+ */
+const FRAME_SPARE_BYTES = 256 * 1024;
+/**
+ * A save normally sends the state that it has read only if the owner asks for it. A page that is unloading could not
+ * respond to that, so it sends the state at once, up to this size. A larger state would crowd out the values that the
+ * page must still send.
+ */
+const LAST_STATE_BYTES_MAX = 4 * 1024;
+
+export interface Edit extends Pick<Held, "bytes" | "contentType">, Omit<DocumentWrite, "r"> {
+  /** Identifies a save that has no idempotency key. */
+  readonly operationId?: Uint8Array | undefined;
+}
+export type Edited = WriteResult & { readonly after: ReadResult };
+
+interface Saving {
+  /**
+   * The causal context of the value that the save edits, and a state of the key that includes the versions which it
+   * covers.
+   */
+  readonly from: { readonly context: string; readonly read: ReadResult };
+  readonly idempotencyKey: string;
+  /**
+   * Set if this save edits the value of an earlier save that has no response yet. It is that save's idempotency key,
+   * and `from` is then what that save started from.
+   */
+  readonly follows?: string | undefined;
+}
+
+export class DocumentSteps<T> implements Target<T> {
+  readonly codec: Codec<T>;
+
+  constructor(
+    readonly name: string,
+    readonly transport: Transport,
+    readonly options: Omit<BucketOptions<T>, "resolve">,
+    readonly initial: Initial | undefined,
+  ) {
+    this.codec = options.codec;
+  }
+
+  deadline({ timeout, signal }: CallOptions): Deadline {
+    const givenMs = msOf(timeout ?? this.options.timeout);
+    const deadline = new Deadline(givenMs ?? this.transport.defaultTimeoutMs, {
+      signal,
+      closed: this.transport.closed,
+    });
+    deadline.mayGrow = givenMs === undefined;
+    return deadline;
+  }
+
+  /**
+   * Reads a key. `turn` is given only for the read of an update. Such a read may wait in the key's queue on one node,
+   * so it is not hedged.
+   */
+  async read(
+    key: Key,
+    options: ReadOptions,
+    deadline: Deadline,
+    turn?: Pick<GetOptions, "lostForMs" | "onRetry">,
+  ): Promise<ReadResult> {
+    const reading = readingOf(options, this.options);
+    reading.signal = deadline.ends.signal;
+    reading.timeoutMs = deadline.left("read");
+    reading.mayGrow = deadline.mayGrow;
+    reading.isOfDocument = true;
+    if (turn !== undefined) Object.assign(reading, turn, { hedgeMs: undefined, isNextStep: turn.lostForMs !== 0 });
+    return this.transport.get(this.name, key, reading);
+  }
+
+  async write(
+    key: Key,
+    edit: Edit,
+    options: PutOptions & Pick<PatchOptions, "r" | "ifExists">,
+    deadline: Deadline,
+  ): Promise<Edited> {
+    const { bytes, contentType, action, hasLost, only, isImmediate, initial, base } = edit;
+    const start = edit.start ?? startOf(bytes)?.bytes;
+    const before = ((initial ?? base)?.length ?? 0) + (start?.length ?? 0);
+    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - before;
+    if (before > 0 && room < 0) {
+      const what = initial ? "initial" : base ? "its base" : "the fields that the schema has migrated";
+      throw new ValidationError("too-large", `the value and ${what} are together too large for one request`);
+    }
+    const state = edit.read ?? recall(options.context, "state")?.read.body;
+    const read = base === undefined && (state?.length ?? 0) <= room ? state : undefined;
+    // Resolving a conflict keeps the document's expiry, so the default TTL does not apply.
+    const defaults = action === "decide" ? { ...this.options, ttl: undefined } : this.options;
+    const writing = writingOf(options, defaults, contentType);
+    writing.signal = deadline.ends.signal;
+    writing.timeoutMs = deadline.left("write");
+    if (options.ifExists === true) writing.ifVersion = "*";
+    writing.isNextStep = action === "update";
+    writing.operationId = edit.operationId;
+    writing.document = {
+      action,
+      hasLost,
+      only,
+      isImmediate,
+      initial,
+      start,
+      base,
+      r: options.r ?? this.options.r,
+      read,
+    };
+    writing.mayGrow = deadline.mayGrow;
+    let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
+    if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
+    const context = contextText(done.context);
+    // A context that has not changed still stands for the read, and not for this write.
+    if (action === "put" && context === options.context) return done;
+    // Remember the key's state. A later put with this write's context sends it along, because the owner may no longer
+    // have these versions.
+    rememberState(context, done.after);
+    if (action === "put" || action === "update")
+      rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);
+    return done;
+  }
+
+  /**
+   * Sends an editor's save. `isRecent` says that the state which the save edits was the newest a moment ago, so the
+   * owner probably still has it. The save is then sent without that state, and sent again with it only if the owner
+   * asks for it (I1253).
+   */
+  async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
+    const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
+    if (options.context === "" && edit.initial === undefined) return this.#create(key, edit, saving);
+    const send = (read = edit.read): Promise<Edited> => this.write(key, { ...edit, read }, options, this.deadline({}));
+    const isLast = isPageEnding() && saving.from.read.body.length <= LAST_STATE_BYTES_MAX;
+    if (!isRecent || isLast || edit.initial !== undefined) return send();
+    try {
+      return await send(READ_ON_REQUEST);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+      return error.effect === "none" ? send() : send().catch(inDoubt);
+    }
+  }
+
+  #contextOf({ from: { context }, follows }: Saving): string {
+    if (follows === undefined) return context;
+    const id = operationIdOf(this.transport.primitives, follows);
+    return contextText(followingContext({ follows: id, token: contextBytes(context) }));
+  }
+
+  /**
+   * Saves a document that the editor has found missing, with a write that replaces no version. Its change record needs
+   * the bucket's merge rules, which came with the read in `from`.
+   */
+  async #create(key: Key, { bytes: value, contentType }: Edit, { from, idempotencyKey }: Saving): Promise<Edited> {
+    const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
+    writing.changes = recordOfCreation(from.read, { value, contentType }, idempotencyKey);
+    const done = await this.transport.put(this.name, key, value, writing);
+    return { ...done, after: await this.read(key, {}, this.deadline({})).catch(inDoubt) };
+  }
+
+  /**
+   * Sends an editor's delete. It is safe to repeat at any time, because it removes only the versions that its context
+   * covers.
+   */
+  async delete(key: Key, context: string): Promise<void> {
+    await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
+  }
+
+  /** Turns a read into the result of `get`, and remembers the read for a later write with its context. */
+  foundOf(
+    read: ReadResult,
+    deadline: Deadline,
+    trace: Trace | undefined = read.trace,
+  ): Document<T> | undefined | Promise<Document<T> | undefined> {
+    rememberRead({ read, rules: undefined });
+    return after(this.viewOf(read, deadline), (view) => view && this.documentOf(view, deadline, trace));
+  }
+
+  documentOf(view: View, deadline: Deadline, trace: Trace | undefined): Document<T> | Promise<Document<T>> {
+    return after(this.decoded(view, deadline), (value) => {
+      rememberSource(this.codec, view.version, view.bytes, value);
+      return documentOf(this.codec, value, view, trace);
+    });
+  }
+
+  viewOf(read: ReadResult, deadline: Deadline): View | undefined | Promise<View | undefined> {
+    return inTime(viewOf(this.codec, read), deadline);
+  }
+
+  decoded(held: Held, deadline: Deadline): T | Promise<T> {
+    return inTime(valueIn(this.codec, held), deadline);
+  }
+
+  encoded(
+    value: T,
+    context: string | undefined,
+    deadline: Deadline,
+    source?: Source,
+  ): Uint8Array | Promise<Uint8Array> {
+    return encodedEdit(this, value, context, deadline, source);
+  }
+}
+
+/**
+ * Rethrows the error of a follow-up request with the effect `unknown`. That request may have had no effect, but the
+ * write before it may have been applied.
+ */
+function inDoubt(error: unknown): never {
+  throw Object.defineProperty(error, "effect", { value: "unknown" });
+}

@@ -1,0 +1,123 @@
+/** Turns the versions that a read returns into one document. A conflict never makes that fail (I633). */
+import { lastExpiry } from "@kvorum/core/checks";
+import {
+  compareAge,
+  printJson,
+  showDocument,
+  siteField,
+  writerField,
+  type Json,
+  type ShownDocument,
+  type Trace,
+} from "@kvorum/core/client";
+import { foundValue } from "../../calls/found.js";
+import { decoded } from "../../calls/values.js";
+import type { Codec } from "../../values/codecs/codec.js";
+import { aidsOf } from "../../values/codecs/merge-aids.js";
+import { ValidationError } from "../../base/errors.js";
+import { MERGING } from "../../values/merging/conflicted.js";
+import { pathOf } from "../../values/merging/merge-siblings.js";
+import { NO_RULES } from "../../values/merging/rules.js";
+import type { Question, UnmergedPath } from "../../base/results/question.js";
+import { newReadName, readKinds } from "../../base/results/read-names.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import type { Held } from "../../calls/updating/target.js";
+import { asBase } from "./bases.js";
+import type { Document } from "../../options/documents.js";
+
+/** A document whose versions are merged, but whose value is still bytes that the codec has not decoded. */
+export interface View extends Held {
+  readonly questions: readonly UnmergedPath[];
+  /** Set if the schema rejects the merged value. It is the dot of the single version that is shown instead. */
+  readonly only?: string;
+}
+
+/**
+ * Merges the versions of a read into one value. Undefined if the key has no value.
+ * @throws ValidationError if no version is JSON.
+ */
+export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<View> | undefined {
+  const { siblings, contextText: version } = read;
+  const [first] = siblings;
+  if (first === undefined) return undefined;
+  const { received: bytes, contentType, expires } = first;
+  if (siblings.length === 1 && read.deletes.length === 0 && codec.writes?.(contentType) === true)
+    return { bytes, contentType, version, expires, questions: [] };
+  const shown = shownBy(read);
+  if (shown === undefined)
+    throw new ValidationError(
+      "bad-value",
+      `a document is JSON, and this value is ${contentType}: read it with kv.bucket`,
+    );
+  const questions = shown.questions.map((open) => pathOf(open, (json) => partOf(codec, json)));
+  const view = {
+    bytes: shown.bytes,
+    contentType: shown.contentType,
+    version,
+    expires: lastExpiry(siblings),
+    questions,
+  };
+  return siblings.length > 1 && aidsOf(codec).schema !== undefined ? acceptedView(codec, read, view) : view;
+}
+
+export function shownBy({ versions, deletes, merging }: ReadResult): ShownDocument | undefined {
+  return showDocument([...versions, ...deletes], merging.merge ?? NO_RULES, MERGING);
+}
+
+/**
+ * Returns `merged` if the schema accepts it. But changes that are each valid may be invalid together. This then returns
+ * the newest valid version instead, with one conflict at the root that lists all versions.
+ */
+async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View): Promise<View> {
+  if (await isAccepted(codec, merged)) return merged;
+  const candidates = read.deletes.length === 0 ? [] : (merged.questions[0] as UnmergedPath).candidates.slice(0, 1);
+  let view = merged;
+  let shownAt = -1;
+  for (const each of read.siblings.toSorted((a, b) => compareAge(a.stored, b.stored))) {
+    const alone = showDocument([each.stored], NO_RULES, MERGING);
+    if (alone === undefined) continue;
+    const own = { ...merged, bytes: alone.bytes, contentType: alone.contentType, only: each.dot };
+    if (await isAccepted(codec, own)) {
+      view = own;
+      shownAt = candidates.length;
+    }
+    candidates.push({
+      value: partOf(codec, alone.value),
+      siblings: [read.siblings.indexOf(each)],
+      timestamp: each.timestamp,
+      ...siteField(each.origin.site),
+      ...writerField(each.origin.writer),
+    });
+  }
+  // By convention, the conflicting value that is shown comes last.
+  candidates.push(...candidates.splice(shownAt, 1));
+  return { ...view, questions: [{ path: "", kind: "conflict", ancestor: undefined, candidates }] };
+}
+
+async function isAccepted<T>(codec: Codec<T>, held: Held): Promise<boolean> {
+  try {
+    await valueIn(codec, held);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function partOf<T>(codec: Codec<T>, json: Json): unknown {
+  return aidsOf(codec).parse?.(printJson(json));
+}
+
+export function valueIn<T>(codec: Codec<T>, { bytes, contentType, version }: Held): T | Promise<T> {
+  return decoded(codec, { value: bytes, received: bytes, contentType, dot: "" }, version);
+}
+
+/** Builds a result for the program. Each gets a context of its own (I1680). */
+export function documentOf<T>(codec: Codec<T>, value: T, view: View, trace: Trace | undefined): Document<T> {
+  const questions = view.questions as readonly Question<T>[];
+  const found = foundValue(
+    { value, questions, context: newReadName(readKinds.value) + view.version },
+    view.expires,
+    trace,
+  );
+  return view.only === undefined ? asBase(found, codec, view.bytes) : found;
+}

@@ -1,0 +1,255 @@
+/**
+ * Validates a patch against the bucket's schema, which the cluster does not know. The client applies the patch itself
+ * to the value that a read returns, and runs the schema on the result before anything is written (I632, I1190).
+ *
+ * A patch's *start* is the value to which it must be applied: the stored value, after the schema's migration and with
+ * the defaults that the patch needs.
+ */
+import {
+  isJsonObject,
+  MERGE_PATCH_TYPE,
+  parsePatch,
+  PATCH_VALUE,
+  printJson,
+  sharedLimits,
+  type Json,
+  type Outcome,
+  type PatchType,
+  type Primitives,
+} from "@kvorum/core/client";
+import { base64url, sha256, utf8 } from "#platform";
+import type { Pointer } from "../../values/codecs/edits/defaults.js";
+import { patchStoringNull, type ParsedPatch, type Patchable } from "../../values/codecs/edits/patch-start.js";
+import type { Path } from "../../values/codecs/edits/trees.js";
+import { JSON_TYPE } from "../../values/codecs/json-codec.js";
+import { schemaOf } from "../../values/codecs/merge-aids.js";
+import { SchemaIssues } from "../../values/codecs/schema-issues.js";
+import { errorOf, ValidationError } from "../../base/errors.js";
+import { clusterKeyOf, type Key } from "../../base/key.js";
+import { nodeText, textOf } from "../../base/primitives.js";
+import { Recent } from "../../base/recent.js";
+import type { Held, Requests, Target } from "../../calls/updating/target.js";
+import { Update } from "../../calls/updating/update.js";
+import { after } from "../../base/waits/after.js";
+import { inTime, type Deadline } from "../../base/waits/deadline.js";
+import type { PatchOptions } from "../../options/buckets.js";
+import { accepted, pointersOf, refuseValue, refusing, type Place } from "../../calls/values.js";
+
+export type Typed = Pick<Held, "bytes" | "contentType">;
+
+export interface PatchBody {
+  readonly bytes: Uint8Array;
+  readonly type: PatchType;
+  /** The caller has asked for a JSON Merge Patch, and so knows that `null` removes a field. */
+  readonly isExplicit: boolean;
+}
+
+interface SentPatch {
+  readonly patch: PatchBody;
+  readonly old: Typed | undefined;
+  readonly idempotencyKey: string | undefined;
+  /**
+   * Writes `start` to the key. It is called before the patch is sent, if the patch must be applied to a value other
+   * than the stored one (`old`), because the schema has migrated that or added defaults.
+   */
+  readonly storeStart: (start: Typed) => Promise<unknown>;
+}
+
+const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
+
+/**
+ * Remembers the patches with an idempotency key that have passed validation. If the program repeats such a call, it
+ * must not be validated again, because the value may already contain its result. The entry is the patch to send if the
+ * schema has added defaults to it, and otherwise `true`.
+ */
+const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
+
+/**
+ * Validates a patch that an owner will apply, and returns the bytes to send, which may have got the schema's defaults.
+ * The check is not atomic with the patch, so another write can come in between. If the patch cannot be applied at all,
+ * it is returned unchanged, and the cluster reports the error.
+ */
+export async function preparePatch<T>(
+  place: Place<T>,
+  key: Key,
+  { patch, old, idempotencyKey, storeStart }: SentPatch,
+  deadline: Deadline,
+): Promise<Uint8Array> {
+  const call =
+    idempotencyKey &&
+    `${JSON.stringify(idempotencyKey)} ${clusterKeyOf(place, key)} ${base64url(sha256(patch.bytes, 8))}`;
+  const known = call && passed.get(call);
+  if (known) return known === true ? patch.bytes : known;
+  const start = await patchStart(place, patch, old, deadline);
+  const sent = { ...patch, bytes: start?.patch ?? patch.bytes };
+  const result = applied(sent, startOr(start, old));
+  if (!result.ok) return patch.bytes;
+  await checked(place, patch, start, result.value, deadline);
+  if (start !== undefined && start.bytes !== (old ?? NO_FIELDS).bytes)
+    await storeStart(await readableStart(place, sent, start, deadline));
+  if (call) passed.set(call, sent.bytes === patch.bytes || sent.bytes);
+  return sent.bytes;
+}
+
+/**
+ * Returns a form of `start` that the schema accepts, so that it can be stored before the patch is sent. `start` may
+ * lack required fields that only the patch sets. It then gets those fields here, and the patch later sets them again,
+ * which does no harm.
+ */
+async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed, deadline: Deadline): Promise<Typed> {
+  try {
+    await accepted(place.codec, start, deadline);
+    return start;
+  } catch (error) {
+    const result = error instanceof ValidationError ? applied(withoutCounting(patch), start) : undefined;
+    if (result?.ok !== true) throw error;
+    await accepted(place.codec, result.value, deadline);
+    return result.value;
+  }
+}
+
+/**
+ * Returns the patch with all increments changed to 0, and with no elements to add or remove. It still creates the same
+ * fields, but can be applied before the real patch without counting twice.
+ */
+function withoutCounting(patch: PatchBody): PatchBody {
+  const parsed = parsePatch(patch.type, textOf(patch.bytes));
+  if (!parsed.ok || parsed.patch.type === MERGE_PATCH_TYPE) return patch;
+  const body: Record<string, Record<string, Json>> = {};
+  for (const each of parsed.patch.operations)
+    (body[each.verb] ??= {})[each.path] = each.verb === "set" ? each.value : each.verb === "increment" ? 0 : [];
+  return { ...patch, bytes: utf8(printJson(body)) };
+}
+
+/** Whether a patch with these options can run as an `update`, which supports neither `idempotencyKey` nor `expires`. */
+export function fitsUpdate({ idempotencyKey, expires }: PatchOptions): boolean {
+  return idempotencyKey === undefined && expires === undefined;
+}
+
+/**
+ * Turns a patch into an update that applies it in the client. Unlike a patch that an owner applies, the update writes
+ * exactly the value that the schema has validated.
+ */
+export function patchAsUpdate<T, Result>(
+  place: Target<T>,
+  requests: Requests,
+  { key, patch, options }: { key: Key; patch: PatchBody; options: PatchOptions },
+  deadline: Deadline,
+): Update<unknown, Result> {
+  const { name, transport, codec, options: defaults } = place;
+  let bytes: Uint8Array;
+  const change = (old: unknown): unknown =>
+    after(patchStart(place, patch, old as Held | undefined, deadline), (start) => {
+      const result = applied({ ...patch, bytes: start?.patch ?? patch.bytes }, startOr(start, old as Held | undefined));
+      if (!result.ok) throw errorOf(result.failure);
+      ({ bytes } = result.value);
+      return checked(place, patch, start, result.value, deadline);
+    });
+  const target: Target<unknown> = {
+    name,
+    transport,
+    codec,
+    options: defaults,
+    isOfClient: true,
+    decoded: (held) => held,
+    encoded: () => bytes,
+  };
+  return new Update(
+    target,
+    requests,
+    key,
+    change,
+    { explain: options.explain, ifExists: options.ifExists, ttl: options.ttl ?? defaults.ttl },
+    deadline,
+  );
+}
+
+type Start = Typed & Patchable;
+
+/**
+ * Asks the schema for the value to which the patch must be applied: `old`, migrated and with the defaults that the
+ * patch needs. Returns undefined without a schema, and for a value that is not JSON.
+ */
+export function patchStart<T>(
+  place: Place<T>,
+  patch: PatchBody,
+  old: Typed | undefined,
+  deadline: Deadline,
+): Start | undefined | Promise<Start | undefined> {
+  const { bytes, contentType } = old ?? NO_FIELDS;
+  const given = schemaOf(place.codec)?.patchable(bytes, partsOf(patch), pointersOf(place, deadline));
+  return after(inTime(given, deadline), (start) => start && { ...start, contentType });
+}
+
+/**
+ * Returns the value to apply the patch to: `start` if the schema has provided one, and otherwise `old`. For a missing
+ * document, the result stays undefined unless the schema has added defaults.
+ */
+export function startOr(start: Start | undefined, old: Typed | undefined): Typed | undefined {
+  return start === undefined || start.bytes === NO_FIELDS.bytes
+    ? old
+    : { bytes: start.bytes, contentType: start.contentType };
+}
+
+function checked<T>(
+  place: Place<T>,
+  patch: PatchBody,
+  start: Start | undefined,
+  result: Typed,
+  deadline: Deadline,
+): T | Promise<T> {
+  const refuse = (cause: unknown): never => refuseValue(cause, adviceOnNull(patch, cause));
+  return after(accepted(place.codec, result, deadline, refuse), (shown) =>
+    after(
+      refusing(() => start?.check(result.bytes, shown)),
+      () => shown,
+    ),
+  );
+}
+
+/**
+ * Returns advice to append to a schema's error, if that is about a field which the patch has set to `null`. In a merge
+ * patch, `null` removes the field. The schema then only reports that the field is missing, which would puzzle the
+ * caller.
+ */
+function adviceOnNull(patch: PatchBody, cause: unknown): string {
+  const names = cause instanceof SchemaIssues ? partsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;
+  if (names === undefined) return "";
+  return `; in a patch, null removes ${names.join(".")}: to store null, patch with ${patchStoringNull(names)}`;
+}
+
+function partsOf(patch: PatchBody): ParsedPatch {
+  const { type, bytes, isExplicit } = patch;
+  const assigned: [Pointer, Path][] = [];
+  const counted: Pointer[] = [];
+  const nulls: Pointer[] = [];
+  const visit = (part: Json | undefined, names: Pointer): void => {
+    if (isJsonObject(part)) for (const name of Object.keys(part)) visit(part[name], [...names, name]);
+    else if (part !== null) assigned.push([names, names]);
+    else if (!isExplicit) nulls.push(names);
+  };
+  const parsed = parsePatch(type, textOf(bytes));
+  if (parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE && parsed.patch.initial !== undefined)
+    throw new ValidationError(
+      "bad-parameter",
+      "with a schema, a patch takes no initial: use the option of kv.documents, or defaults",
+    );
+  if (parsed.ok && parsed.patch.type === MERGE_PATCH_TYPE) visit(parsed.patch.value, []);
+  for (const { verb, path, names } of parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE
+    ? parsed.patch.operations
+    : []) {
+    if (verb === "set") assigned.push([names, [verb, path]]);
+    else counted.push(names);
+  }
+  const apply = (body: Uint8Array, value: Uint8Array): Uint8Array | undefined => {
+    const result = applied({ ...patch, bytes: body }, { bytes: value, contentType: JSON_TYPE });
+    return result.ok ? result.value.bytes : undefined;
+  };
+  return { bytes, assigned, counted, nulls, apply };
+}
+
+function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {
+  return PATCH_VALUE.run({ patch, old, valueBytesMax: sharedLimits.clientFrameBytesMax }, {
+    text: nodeText,
+  } as Primitives);
+}

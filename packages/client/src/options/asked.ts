@@ -1,0 +1,102 @@
+/** Turns the options of a call into the form that transports take. An option that the call does not set comes from the bucket. */
+import { contextBytes } from "../base/results/context-text.js";
+import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../port/request-options.js";
+import { resolverRules } from "../values/merging/rules.js";
+import { msOf, secondsOf } from "../base/durations.js";
+import { checkOptions } from "./option-check.js";
+import type { BucketDefaults, DeleteOptions, PutOptions, ReadOptions } from "./buckets.js";
+
+/**
+ * The default options of a call. Nearly all calls have none, and the code recognizes this one object and skips its
+ * checks of the options.
+ */
+export const NO_OPTIONS = {} as const;
+
+/** The option `isUrgent`, which lets requests bypass the client's other traffic. Only the bucket of locks sets it. */
+export type Urgency = Pick<RawGetOptions, "isUrgent">;
+
+/**
+ * A mutable version of a transport's options, so that the caller can fill in more fields. The objects have every field
+ * from the start, because adding a field to a spread copy is slow in V8: it was half of a put's cost.
+ */
+type Open<O> = { -readonly [K in keyof O]: O[K] };
+
+/**
+ * Builds the transport's options for a read from the call's options (`each`) and the bucket's defaults.
+ * @throws ValidationError for an invalid option.
+ */
+export function readingOf(
+  each: ReadOptions,
+  bucket: BucketDefaults & Urgency,
+  consistent = false,
+): Open<RawGetOptions> {
+  if (each !== NO_OPTIONS) checkOptions(each);
+  const { signal, timeout, r, sloppy, hedge, explain = false } = each;
+  return {
+    signal,
+    timeoutMs: msOf(timeout ?? bucket.timeout),
+    r: r ?? bucket.r,
+    sloppy: sloppy ?? bucket.sloppy,
+    hedgeMs: msOf(hedge ?? bucket.hedge, "hedge"),
+    explain: explain !== false,
+    consistent,
+    isUrgent: bucket.isUrgent,
+    isOfDocument: undefined,
+    isNextStep: undefined,
+    lostForMs: undefined,
+    onRetry: undefined,
+    isImpatient: undefined,
+    limitMs: undefined,
+    mayGrow: undefined,
+  };
+}
+
+const NO_CONTEXT = new Uint8Array(0);
+
+/**
+ * Builds the transport's options for a write from the call's options (`each`) and the bucket's defaults. `register` is
+ * given only for a key of a strongly consistent bucket.
+ * @throws ValidationError for an invalid option.
+ */
+export function writingOf(
+  each: PutOptions & Pick<DeleteOptions, "purge">,
+  bucket: BucketDefaults & Urgency & { readonly resolve?: object | undefined },
+  contentType: string,
+  register?: Pick<RawPutOptions, "ifVersion" | "patch" | "keepsValue" | "isNextStep">,
+): Open<RawPutOptions> {
+  if (each !== NO_OPTIONS) checkOptions(each);
+  const { signal, timeout, w, sloppy, context, idempotencyKey, ifAbsent, ttl, expires, explain = false } = each;
+  return {
+    signal,
+    timeoutMs: msOf(timeout ?? bucket.timeout),
+    w: w ?? bucket.w,
+    sloppy: sloppy ?? bucket.sloppy,
+    context: context === undefined ? undefined : context === null ? NO_CONTEXT : contextBytes(context),
+    idempotencyKey,
+    ifAbsent,
+    ttl: secondsOf(ttl ?? (expires === undefined ? bucket.ttl : undefined)),
+    expires,
+    contentType,
+    explain: explain !== false,
+    // A register has no history.
+    purge: register === undefined ? each.purge : undefined,
+    consistent: register !== undefined,
+    ifVersion: register?.ifVersion,
+    patch: register?.patch,
+    keepsValue: register?.keepsValue,
+    // A lock's write always follows a read, so it counts as the next step of a call. It then goes ahead of the queued
+    // reads of those who wait for the lock.
+    isNextStep: register?.isNextStep ?? bucket.isUrgent,
+    isUrgent: bucket.isUrgent,
+    document: undefined,
+    operationId: undefined,
+    attempt: undefined,
+    own: undefined,
+    changes: undefined,
+    rules: bucket.resolve && resolverRules.get(bucket.resolve),
+    group: undefined,
+    isImpatient: undefined,
+    limitMs: undefined,
+    mayGrow: undefined,
+  };
+}

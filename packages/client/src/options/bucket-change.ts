@@ -1,0 +1,67 @@
+/** The change that a program gives to `configure`. */
+import {
+  bucketEditProblem,
+  type BucketConfig,
+  type BucketEdit,
+  type MergeRule,
+  type JsonSchema,
+  changeNames,
+} from "@kvorum/core/client";
+import type { StandardJSONSchemaV1 } from "@standard-schema/spec";
+import { reasonOf, ValidationError } from "../base/errors.js";
+import { secondsOf, type Duration } from "../base/durations.js";
+
+/** The settings that `configure` changes. Those that are left out remain unchanged. */
+export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts" | "schema"> & {
+  /**
+   * The JSON Schema that the nodes enforce on every write, or a schema object that can give one, such as Zod's. `null`
+   * removes it.
+   */
+  readonly schema?: JsonSchema | StandardJSONSchemaV1 | null | undefined;
+  /** Seconds until values expire by default, or a text such as `"1h"`; 0, `"none"` or null: never. */
+  readonly ttl?: Duration | null;
+  /**
+   * Sets the merge rules of these paths, and keeps those of other paths. `null` for a path removes its rule, and
+   * `merge: null` removes all rules.
+   */
+  readonly merge?: Readonly<Record<string, MergeRule | null>> | null | undefined;
+  /**
+   * Sets the indexes of these names, and keeps the others. `null` for a name removes its index, and `indexes: null`
+   * removes all indexes. An index whose definition stays the same is not rebuilt.
+   */
+  readonly indexes?: Readonly<Record<string, NonNullable<BucketConfig["indexes"]>[string] | null>> | null | undefined;
+};
+
+/**
+ * Converts the argument of `configure` to the request that changes only the rules and indexes that it names (I1736).
+ * The result is a copy, because a retry reads it again, and by then the program may have modified its object for the
+ * next bucket. Invalid settings are kept as they are, so that the transport rejects them.
+ */
+export function editOf(change: BucketChange): BucketEdit & { readonly n?: unknown } {
+  if (typeof change !== "object" || change === null) return change;
+  const edit: Record<string, unknown> = {};
+  const parts: Record<string, unknown> = {};
+  for (const name of changeNames) {
+    const value = change[name as keyof BucketChange];
+    const isParted = (name === "merge" || name === "indexes") && value !== null;
+    if (value !== undefined) (isParted ? parts : edit)[name] = value;
+  }
+  if (typeof edit["ttl"] === "string") edit["ttl"] = secondsOf(edit["ttl"]);
+  if (change.schema) edit["schema"] = jsonSchemaOf(change.schema);
+  if (Object.keys(parts).length > 0) edit["parts"] = { mode: "set", ...parts };
+  return bucketEditProblem(edit) === undefined ? (JSON.parse(JSON.stringify(edit)) as BucketEdit) : edit;
+}
+
+/** What is stored is a schema's input, in which a field with a default may be missing. */
+function jsonSchemaOf(schema: JsonSchema | StandardJSONSchemaV1): unknown {
+  const standard = (schema as Partial<StandardJSONSchemaV1>)["~standard"];
+  // The JSON Schemas that Zod gives have a hidden `~standard` too, and may have been edited since.
+  if (standard === undefined || "$schema" in schema) return schema;
+  try {
+    if (standard.jsonSchema === undefined) throw new Error("its library has no Standard JSON Schema");
+    return standard.jsonSchema.input({ target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } });
+  } catch (cause) {
+    const message = `this schema gives no JSON Schema, so convert it yourself: ${reasonOf(cause)}`;
+    throw new ValidationError("bad-parameter", message, { cause });
+  }
+}

@@ -1,0 +1,180 @@
+/** The options of a bucket's calls, and their defaults for a bucket or a whole client. */
+import type { IndexFilter, QuorumArg } from "@kvorum/core/client";
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { JsonOptions } from "../values/codecs/options.js";
+import type { Codec } from "../values/codecs/codec.js";
+import type { Unreadable } from "../base/errors.js";
+import type { AnyResolver, Resolver } from "../values/resolvers/resolver.js";
+import type { BucketModel, CallOptions, PutOptions, ReadOptions } from "../port/user-options.js";
+import type { Duration } from "../base/durations.js";
+
+export type * from "../port/user-options.js";
+
+/** Options of reads that may call a resolver. */
+export interface ResolveOptions<T> extends ReadOptions {
+  /** Replaces the bucket's resolver for this call. */
+  readonly resolve?: Resolver<T> | undefined;
+  /** Whether to write a value that was resolved from several siblings back, so that it replaces them in the cluster. */
+  readonly writeBack?: boolean | undefined;
+}
+
+/** Options of `update`. The timeout covers reading, changing and writing together. */
+export interface UpdateOptions<T> extends ReadOptions {
+  /**
+   * With `true`, the call rejects with the code `not-found` if the key has no value, instead of creating it. This holds
+   * even with the option `initial`.
+   */
+  readonly ifExists?: boolean | undefined;
+  /** How many replicas must store the new value durably. */
+  readonly w?: QuorumArg | undefined;
+  /** Seconds until the new value expires. Default: the value keeps what is left of its expiry. */
+  readonly ttl?: Duration | undefined;
+  /** Replaces the bucket's resolver for this call. */
+  readonly resolve?: Resolver<T> | undefined;
+}
+
+/**
+ * Options of `patch`. The value keeps its expiry, unless `ttl` or `expires` is given here, or the bucket was opened
+ * with a `ttl`.
+ */
+export interface PatchOptions
+  extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
+  /**
+   * With `true`, the patch is always treated as a JSON Merge Patch, even if it has a field called `increment`, `add`,
+   * `remove` or `set`, or is not an object. Set this for patches that come from your users.
+   */
+  readonly mergePatch?: boolean | undefined;
+}
+
+export interface ListOptions extends CallOptions {
+  /** The list ends after this many entries. Lists have no particular order. */
+  readonly limit?: number | undefined;
+}
+
+export interface KeysOptions extends ListOptions {
+  /** List only keys that begin with this text. */
+  readonly prefix?: string | undefined;
+  /**
+   * The number of keys in one page (default 1,000). The client requests the next page when the program has consumed the
+   * current one.
+   */
+  readonly pageSize?: number | undefined;
+}
+
+export interface CursorOptions {
+  /**
+   * Continues the list after the result that had this `cursor`, even if that result has been deleted since. The list
+   * must have the same bucket, key, `prefix` and direction, or it fails with a ValidationError. `null` and `""` mean
+   * the first page.
+   */
+  readonly cursor?: string | null | undefined;
+}
+
+export interface UnreadableOptions {
+  /**
+   * Called for each item on which the codec, the schema or the resolver fails. If it returns a promise, the list waits
+   * for it. Without this option, the list yields all other items, and then throws an error that has the skipped items
+   * in `unreadable`.
+   */
+  readonly onUnreadable?: ((item: Unreadable) => unknown) | undefined;
+}
+
+export interface EntriesOptions<T>
+  extends KeysOptions, CursorOptions, UnreadableOptions, Pick<ResolveOptions<T>, "resolve"> {}
+
+/** Sort keys are compared by their UTF-8 bytes. An item is listed if it meets all of `prefix`, `start` and `end`. */
+export interface RangeOptions<T>
+  extends CallOptions, CursorOptions, UnreadableOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
+  /** List only the items whose sort key begins with this text. */
+  readonly prefix?: string | undefined;
+  /** The inclusive lower bound of the sort keys. */
+  readonly start?: string | undefined;
+  /** The exclusive upper bound of the sort keys. */
+  readonly end?: string | undefined;
+  /** `true`: the greatest sort key comes first. `start` and `end` keep their meaning. */
+  readonly reverse?: boolean | undefined;
+  /** The list ends after this many items. */
+  readonly limit?: number | undefined;
+  /**
+   * The number of items in one page (default 1,000). The client requests the next page when the program has consumed
+   * the current one.
+   */
+  readonly pageSize?: number | undefined;
+}
+
+/** Options of `batch`. `timeout` applies to each operation, from the moment when it is sent. */
+export interface BatchOptions extends CallOptions, Pick<ReadOptions, "r">, Pick<PutOptions, "w" | "sloppy"> {}
+
+/** Defaults for all calls of a bucket. */
+export interface BucketDefaults {
+  /** Milliseconds for each call including its retries (default 5,000). */
+  readonly timeout?: Duration | undefined;
+  /**
+   * How many replicas must respond to a read: a number, `one`, `quorum` or `all`. Default: the bucket's configuration
+   * in the cluster.
+   */
+  readonly r?: QuorumArg | undefined;
+  /** How many replicas must store a write durably. Default: the bucket's configuration in the cluster. */
+  readonly w?: QuorumArg | undefined;
+  /** `false`: only a key's primary replicas count for a quorum. `true` (default): fallbacks may replace unreachable primaries. */
+  readonly sloppy?: boolean | undefined;
+  /**
+   * After this many milliseconds without a response, the client also sends a read to a second node (a hedged read).
+   * This shortens the slowest reads, and adds some load.
+   */
+  readonly hedge?: Duration | undefined;
+  /**
+   * The time to live, in seconds, of the values that are put or patched through this bucket object, or that its
+   * `update` creates. With 0 they never expire. Default: the bucket's configuration in the cluster, which `configure`
+   * sets for all programs.
+   */
+  readonly ttl?: Duration | undefined;
+  /**
+   * With `true`, the first call makes the bucket ordered, if it is empty and the token has the `configure` permission.
+   */
+  readonly ordered?: boolean | undefined;
+}
+
+export interface BucketOptions<T, In = never> extends BucketDefaults, BucketModel {
+  /**
+   * Converts values to bytes and back, and so determines `T`: `json()`, `text()`, `bytes()`, `msgpack()`, each with or without a schema,
+   * or your own codec.
+   */
+  readonly codec: Codec<T, In>;
+  /**
+   * Merges siblings into one value. Without a resolver here or at the client, reads return the siblings. (`NoInfer`: the type of values
+   * comes from the codec alone.)
+   */
+  readonly resolve?: Resolver<NoInfer<T>> | undefined;
+}
+
+/** The options of a bucket of JSON values, with a schema in place of the codec. */
+export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions<T>, "codec">, JsonOptions<T, In> {
+  readonly schema: StandardSchemaV1<In, T>;
+  readonly codec?: undefined;
+}
+
+export interface ClientDefaults {
+  /** Timeout in milliseconds of calls that set none (default 5,000; over a URL, more on a slow connection). */
+  readonly timeout?: Duration | undefined;
+  /** The default for the option `hedge` of this client's buckets. */
+  readonly hedge?: Duration | undefined;
+  /** The resolver for buckets that have none of their own. It must work for values of any type. */
+  readonly resolve?: AnyResolver | undefined;
+}
+
+/**
+ * The options of `find`. `equal` gives the values for the first paths of the index, and `prefix`, `start` and `end`
+ * apply to the path after those. Values sort in this order: null, false, true, numbers, and strings by their UTF-8
+ * bytes. A missing field, an object and a list count as null.
+ *
+ * Pass an integer beyond 2^53 as a bigint, which is compared exactly. The type of such options is
+ * `FindOptions<bigint>`.
+ */
+export interface FindOptions<Big extends bigint = never>
+  extends IndexFilter<Big>, Omit<RangeOptions<never>, keyof IndexFilter | "resolve"> {}
+
+/** The outcome for one key of a bulk call such as `getMany`. It has `sort` if the key was given with a sort key. */
+export type Outcome<Result> =
+  | ({ readonly key: string; readonly sort?: string; readonly ok: true } & Result)
+  | { readonly key: string; readonly sort?: string; readonly ok: false; readonly error: unknown };

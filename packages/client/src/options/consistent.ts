@@ -1,0 +1,106 @@
+/**
+ * The options and results of a strongly consistent bucket's calls. They have no quorums and no contexts, because every
+ * call needs a majority, and a key has only one version.
+ */
+import type { Trace } from "@kvorum/core/client";
+import type {
+  BucketModel,
+  BucketOptions,
+  PatchOptions,
+  PutOptions,
+  RangeOptions,
+  ReadOptions,
+  SchemaBucketOptions,
+  UpdateOptions,
+  Outcome,
+  FindOptions,
+} from "./buckets.js";
+import type { ItemKey } from "../base/key.js";
+
+/** The result of a write. */
+export interface VersionWritten {
+  /**
+   * Identifies this write of the key. Pass it as `ifVersion` to make a later write conditional. Over HTTP it is the
+   * `ETag`, without its quotes.
+   */
+  readonly version: string;
+  /** The trace of the request, if the call had the option `explain`. */
+  readonly trace?: Trace;
+}
+
+/** The value of a key in a strongly consistent bucket, with its version. */
+export interface Versioned<T> extends VersionWritten {
+  readonly value: T;
+  /** When the value expires, in milliseconds since the epoch; absent if it does not. */
+  readonly expires?: number;
+}
+
+/**
+ * The options of `kv.consistentBucket`. If the call that creates the bucket has a sort key, the bucket becomes ordered
+ * even without the option `ordered`.
+ */
+export interface ConsistentBucketOptions<T, In = never, Index extends string = string>
+  extends
+    Omit<BucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
+    Pick<BucketModel<Index>, "indexes"> {}
+
+/** The options of `kv.consistentBucket` for JSON values, with a schema in place of the codec. */
+export interface ConsistentSchemaOptions<T, In = unknown, Index extends string = string>
+  extends
+    Omit<SchemaBucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
+    Pick<BucketModel<Index>, "indexes"> {}
+
+export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy"> {}
+
+export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "timeout" | "explain" | "idempotencyKey"> {
+  /**
+   * Writes only if the key's value has this version, or with `*` if it has any value. Otherwise the call rejects with a
+   * ConditionFailedError. You can pass an `ETag` with its quotes.
+   *
+   * If the option is present but undefined, the key must have no value. So you can pass `found?.version`.
+   */
+  readonly ifVersion?: string | undefined;
+  /** A consistent bucket keeps no history, so this erases nothing more than the delete does. */
+  readonly purge?: boolean | undefined;
+}
+
+export interface ConsistentPutOptions
+  extends Omit<ConsistentDeleteOptions, "purge">, Pick<PutOptions, "ttl" | "expires"> {
+  /**
+   * Writes only if the key has no value. Otherwise the call rejects with a ConditionFailedError. Of several such
+   * concurrent calls, one succeeds.
+   */
+  readonly ifAbsent?: boolean | undefined;
+}
+
+/**
+ * The options of `patch`. The value keeps its expiry, unless `ttl` or `expires` is given here, or the bucket was opened
+ * with a `ttl`.
+ */
+export interface ConsistentPatchOptions
+  extends Omit<ConsistentDeleteOptions, "purge">, Pick<PatchOptions, "ttl" | "expires" | "mergePatch" | "ifExists"> {}
+
+/** The options of `update`. The timeout covers all its attempts together. */
+export interface ConsistentUpdateOptions extends Pick<
+  UpdateOptions<never>,
+  "signal" | "timeout" | "explain" | "ttl" | "ifExists"
+> {}
+
+export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
+
+export interface ConsistentFindOptions<Big extends bigint = never> extends Omit<FindOptions<Big>, "r"> {}
+
+/** One key to write with `putMany`. An entry's `ttl` or `expires` replaces both of these options of the call. */
+export interface ConsistentEntry<T>
+  extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
+  readonly value: T;
+}
+
+/** The result for one entry of `putMany`. */
+export type ConsistentPutOutcome = Outcome<VersionWritten>;
+
+/** One operation of a consistent bucket's `batch`. */
+export type ConsistentBatchOperation<T> =
+  | ({ readonly op: "get" } & ItemKey)
+  | ({ readonly op: "put" } & ConsistentEntry<T>)
+  | ({ readonly op: "delete" } & ItemKey & Pick<ConsistentDeleteOptions, "ifVersion">);

@@ -1,0 +1,65 @@
+/** The options and results of the calls on documents. */
+import type { Trace } from "@kvorum/core/client";
+import type { BucketDefaults, BucketModel, PutOptions, ReadOptions, UpdateOptions, WriteOptions } from "./buckets.js";
+import type { JsonOptions } from "../values/codecs/options.js";
+import type { InputOf } from "../values/codecs/codec.js";
+import type { Question } from "../base/results/question.js";
+
+/** The options of `kv.documents`. Without a schema, nothing checks that the stored values have the type `T`. */
+export interface DocumentsOptions<T, In = unknown, Index extends string = string>
+  extends BucketDefaults, BucketModel<Index>, JsonOptions<T, In> {
+  /**
+   * The value from which `update` and `patch` start if the key has none. If several clients create the document
+   * concurrently, their values are merged as edits of this one. `get` still returns undefined for a missing key.
+   */
+  readonly initial?: NoInfer<T | InputOf<In, T>> | undefined;
+}
+
+/** A JSON value whose concurrent versions were merged when it was read. */
+export interface Document<T> {
+  /** The merged value. Where there is a conflict, it has the newest of the conflicting values. */
+  readonly value: T;
+  /** The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. */
+  readonly questions: readonly Question<T>[];
+  /**
+   * The causal context of this read, which is good for one save. Pass it to `put`, or the whole result as `base`, to
+   * save an edit of `value`. That keeps the changes that others have made since.
+   */
+  readonly context: string;
+  /** When the value expires, in milliseconds since the epoch; absent if it does not. */
+  readonly expires?: number;
+  /** The trace of the request. It is set only with the option `explain`. */
+  readonly trace?: Trace;
+}
+
+/** The options of `update`. The timeout covers all runs of your function, including their reads and writes. */
+export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedge">;
+
+export interface InitialOptions<T> extends DocumentUpdateOptions {
+  /** The value from which this update starts if the key has none, instead of the `initial` of `kv.documents`. */
+  readonly initial?: T | undefined;
+}
+
+/** What a read or a write of a document has returned, or a JSON copy of that. */
+export interface SaveBase {
+  readonly context: string;
+}
+
+export interface BaseOption {
+  /**
+   * The read or write that this write follows, in place of its `context`. A save then merges exactly, even if the nodes
+   * have forgotten that version. If the option is present but undefined, the read found nothing.
+   */
+  readonly base?: SaveBase | null | undefined;
+}
+
+/** The options of `put`. */
+export interface SaveOptions extends PutOptions, BaseOption {}
+
+export interface DecideOptions extends WriteOptions, BaseOption, Pick<ReadOptions, "r"> {
+  /**
+   * The causal context of the read that showed the conflicts. A conflicting value that was written after that read
+   * stays in conflict. Without a context, the call replaces all conflicting values at its paths.
+   */
+  readonly context?: string | undefined;
+}

@@ -1,0 +1,62 @@
+/** What a value keeps if it is read and written back: its content type and its expiry time. */
+import { isDeepStrictEqual } from "#platform";
+import type { Codec } from "../values/codecs/codec.js";
+import { DEFAULT_CONTENT_TYPE } from "../port/commands.js";
+import type { PutOptions as RawPutOptions } from "../port/request-options.js";
+import type { RawSibling, Sibling } from "../base/results/read-result.js";
+
+export interface Stored {
+  readonly value: Uint8Array;
+  readonly contentType: string;
+}
+
+/**
+ * Returns the indexes of the siblings that a resolver's result comes from. The result inherits their content type and
+ * expiry. If the resolver has returned the value of a sibling, that is the source, and otherwise all siblings are.
+ * Several siblings may have the same number or string as their value, and then all of those count.
+ */
+export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonly number[] {
+  const all = [...siblings.keys()];
+  const chosen = all.filter((place) => Object.is(siblings[place]?.value, value));
+  return chosen.length > 0 ? chosen : all;
+}
+
+/**
+ * Whether `value` still equals what the stored bytes decode to. That a resolver has returned a sibling's own object
+ * does not prove this, because it may have merged the other siblings into that object.
+ */
+export async function isStoredForm<T>(
+  codec: Codec<T>,
+  { value, context }: { readonly value: T; readonly context: string },
+  { value: bytes, contentType }: Stored,
+): Promise<boolean> {
+  return isDeepStrictEqual(await codec.decode(bytes.slice(), { contentType, context }), value);
+}
+
+/**
+ * Returns the write options that preserve the expiry `expires`. For a value that never expires this is `ttl: 0`, or the
+ * write would get the bucket's default TTL.
+ */
+export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" | "expires"> {
+  return expires === undefined ? { ttl: 0 } : { expires };
+}
+
+/**
+ * The content type that a codec gives a new value. A codec in plain JavaScript, such as a library's `{ encode, decode
+ * }`, may declare none, and gets the default.
+ */
+export function ownTypeOf({ contentType }: { readonly contentType?: string | undefined }): string {
+  return contentType ?? DEFAULT_CONTENT_TYPE;
+}
+
+/**
+ * The content type for a value that replaces `siblings`. It is their content type, if they all have the same one and
+ * the codec can write it. Otherwise it is the codec's own.
+ */
+export function contentTypeOf<T>(codec: Codec<T>, siblings: readonly Pick<RawSibling, "contentType">[]): string {
+  const [first] = siblings;
+  if (first === undefined || codec.writes === undefined) return ownTypeOf(codec);
+  const { contentType } = first;
+  const isShared = siblings.every((sibling) => sibling.contentType === contentType);
+  return isShared && codec.writes(contentType) ? contentType : ownTypeOf(codec);
+}

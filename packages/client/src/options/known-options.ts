@@ -1,0 +1,243 @@
+/**
+ * Handles the options that a call does not have. Plain JavaScript may pass unknown options, from a
+ * typo or from another store's API. A write that ignored one could overwrite a value, or keep it for ever, so it fails
+ * (I1735). So do the calls that set the defaults of writes. A read only warns, because a program may pass one object to
+ * its reads and its writes, unless the option would have changed the result.
+ */
+import { quorumProblem, type QuorumArg, changeNames } from "@kvorum/core/client";
+import { warn } from "#platform";
+import { ValidationError } from "../base/errors.js";
+import type { Key } from "../base/key.js";
+import { isUnknown, meantBy, refuseUnlisted, suggestionFor, unknownOption } from "../base/unknown-options.js";
+import { NO_OPTIONS } from "./asked.js";
+import { checkOwnOptions } from "./option-check.js";
+import { CALLS, type CallName } from "./calls.js";
+
+/** The calls that only read, by the last word of their name. */
+const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
+/** The options that decide which keys a list or a watch returns. */
+const SELECTING = ["key", "prefix", "start", "end", "reverse", "equal", "cursor", "limit"];
+
+/**
+ * The maximum number of different warnings. A program that passes its data as options would otherwise fill the memory,
+ * and its log.
+ */
+const WARNINGS_MAX = 100;
+const warned = new Set<string>();
+
+/**
+ * The fields, other than `context`, that results of calls can have. They are no unknown options if a program passes
+ * a result as options.
+ */
+const RESULT_FIELDS = "value json questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
+
+/**
+ * Whether `options` is really the result of an earlier call. Programs pass a result as the options of a write, in order
+ * to use its `context`.
+ */
+function isResult(options: object): boolean {
+  return "context" in options && ("siblings" in options || "questions" in options);
+}
+
+/**
+ * Whether `options` is the result of an earlier call for the same item as `key`. A result of a range has the field
+ * `sort`, which must then not be rejected as an option.
+ */
+function isResultOf(key: Key | undefined, options: { readonly sort?: unknown }): boolean {
+  return typeof key === "object" && isResult(options) && key?.sort === options.sort;
+}
+
+/**
+ * Rejects each option that is not in `list` or in `harmless`, and suggests what may have been meant. `advice` replaces
+ * the suggestion.
+ * @throws ValidationError
+ */
+export function refuseUnknown(
+  call: string,
+  options: object,
+  list: readonly string[],
+  harmless?: readonly string[],
+  advice?: string,
+): void {
+  refuseUnlisted(call, options, list, harmless, (name) => advice ?? adviceFor(call, name, list));
+}
+
+/**
+ * Checks the options of a read. It warns once of each one that is not in `list` or in `harmless`.
+ * @throws ValidationError if the program seems to rely on the option to select keys, or to get a fresh value.
+ */
+export function warnOfUnknown(
+  call: string,
+  options: object,
+  list: readonly string[],
+  harmless?: readonly string[],
+): void {
+  for (const name in options) {
+    if (!isUnknown(options, name, list, harmless)) continue;
+    const about = `${call} ignores ${name}`;
+    if (warned.has(about)) continue;
+    const meant = meantBy(name, list) ?? name;
+    const isDecisive = (list.includes("prefix") && SELECTING.includes(meant)) || (meant === "r" && name !== "r");
+    if (isDecisive) throw unknownOption(call, name, adviceFor(call, name, list));
+    if (warned.size >= WARNINGS_MAX) continue;
+    warned.add(about);
+    warn("KVORUM_UNKNOWN_OPTION", about + adviceFor(call, name, list));
+  }
+}
+
+/** Returns the end of a message about the unknown option `name`, which says what to pass instead. */
+function adviceFor(call: string, name: string, list: readonly string[]): string {
+  if (list.length === 0) return "; leave it out";
+  const elsewhere = list.includes("schema") ? adviceAtOpening(name, list) : undefined;
+  if (elsewhere !== undefined) return elsewhere;
+  if (name === "key" && list.includes("cursor")) return "; collection(key) has the items of one key";
+  const others = Object.entries<readonly string[]>(CALLS).flatMap(([other, its]) =>
+    its.includes(name) && kindOf(other) === kindOf(call) ? `${other}()` : [],
+  );
+  const isElsewhere = others.length > 0 && meantBy(name, list) !== "ttl";
+  return isElsewhere ? `; did you mean to give it to ${others.join(" or ")}?` : suggestionFor(name, list);
+}
+
+/**
+ * Returns advice for an unknown option of `kv.documents`, `kv.bucket` or `kv.consistentBucket`, if the option belongs
+ * to another of these three, or to `configure`.
+ */
+function adviceAtOpening(name: string, list: readonly string[]): string | undefined {
+  if (/^(consisten|strong|lineari)/i.test(name))
+    return list.includes("r") ? "; for a consistent bucket, use kv.consistentBucket()" : "; it is consistent anyway";
+  if (name === "merge") return "; a consistent bucket has no concurrent versions to merge";
+  if (name === "initial") return "; only kv.documents() takes it: give the parameter of your update a default";
+  return list.includes("r") && changeNames.includes(name) && name !== "n"
+    ? "; did you mean to give it to configure()?"
+    : undefined;
+}
+
+function kindOf(call: string): "consistent" | "documents" | "bucket" {
+  return isConsistent(call) ? "consistent" : call.startsWith("documents") ? "documents" : "bucket";
+}
+
+function isConsistent(call: string): boolean {
+  return call.startsWith("consistent") || call.startsWith("tx.");
+}
+
+/** Names of options that a program may mean as a condition. */
+const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
+/** These are conditions even if they are undefined, which says that the read found nothing. */
+const OF_READ = ["context", "base", "ifVersion"];
+
+/**
+ * Rejects conditions that the call does not support, because ignoring one would make the write unconditional (I382).
+ * @throws ValidationError
+ */
+function refuseConditions(call: string, options: object, list: readonly string[]): void {
+  for (const name in options) {
+    const isRefused = OF_READ.includes(name) ? !list.includes(name) : isUnknown(options, name, list);
+    if (!isRefused || !CONDITION.test(name)) continue;
+    const own = list.filter((each) => CONDITION.test(each));
+    const advice =
+      name === "ifVersion" && !isConsistent(call) && call !== "transaction"
+        ? "only the keys of kv.consistentBucket() have versions"
+        : `it takes ${own.join(" or ") || "no condition"}`;
+    throw new ValidationError("bad-parameter", `${call}() cannot honor ${name}: ${advice}`);
+  }
+}
+
+const ENTRY_FIELDS = "key sort value context base ifAbsent ttl expires".split(" ");
+
+/**
+ * Rejects the fields of an entry of an eventually consistent bucket's `putMany` that its put would not receive.
+ * @throws ValidationError
+ */
+export function refuseUnknownOfEntry(entry: object): void {
+  refuseConditions("putMany", entry, ENTRY_FIELDS);
+  refuseUnknown("an entry of putMany()", entry, ENTRY_FIELDS, isResult(entry) ? RESULT_FIELDS : undefined);
+}
+
+const conditionsOfOperations = { get: [], put: ["context", "base", "ifAbsent"], delete: ["context", "base"] };
+
+/**
+ * Rejects unsupported conditions in one operation of an eventually consistent bucket's `batch`. This check is stricter
+ * than that of the `get` or `delete` which then executes the operation.
+ * @throws ValidationError
+ */
+export function refuseConditionsOfOperation(operation: { readonly op: "get" | "put" | "delete" }): void {
+  refuseConditions(operation.op, operation, conditionsOfOperations[operation.op]);
+}
+
+/** A strongly consistent bucket accepts these options if they ask for no other quorum than its majority. */
+const QUORUMS = ["r", "w", "sloppy"];
+
+/**
+ * Rejects `r`, `w` and `sloppy` if a strongly consistent bucket cannot honor them. The client must do this, because it
+ * does not send these options, so the node cannot (I352).
+ * @throws ValidationError
+ */
+function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?: unknown }): void {
+  const problem =
+    sloppy === true
+      ? "a consistent bucket has no fallbacks: leave out sloppy"
+      : (quorumProblem("r", r) ?? quorumProblem("w", w));
+  if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
+}
+
+/**
+ * Rejects an option `sort` in a call on one key. The sort key belongs in the key argument, and if the option were
+ * ignored, the call would read or replace a different item (I436).
+ * @throws ValidationError
+ */
+function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
+  const isOfKey = list.includes("explain") || call.startsWith("tx.");
+  if (!isOfKey || typeof sort !== "string") return;
+  const advice = "use collection(key), or pass { key, sort } as the key";
+  throw new ValidationError("bad-parameter", `${call}() has no option sort: ${advice}`);
+}
+
+/**
+ * Returns the option `expires`, or undefined if it should be ignored. Programs spread the result of a read into a
+ * write's options to pass its context. If they also give a `ttl`, that wins over the `expires` of the old value. `null`
+ * counts as not given, because database rows use it for "no expiry".
+ */
+export function expiresOf(given: { readonly expires?: number | null | undefined }, ttl: unknown): number | undefined {
+  return ttl !== undefined && ("siblings" in given || "questions" in given) ? undefined : (given.expires ?? undefined);
+}
+
+/**
+ * Copies a call's options. A call that reads them after an `await` needs this, because the program may have changed the
+ * object for its next call. Unlike a spread, it also copies options that are inherited, or are getters of a class.
+ */
+export function copyOfOptions<T extends object>(call: CallName, options: T): T {
+  if (options === NO_OPTIONS || typeof options !== "object" || options === null) return options;
+  const copy = {} as T;
+  for (const name in options) copy[name] = options[name];
+  for (const name of CALLS[call] as readonly string[] as readonly (keyof T)[])
+    if (name in options) copy[name] = options[name];
+  return copy;
+}
+
+/**
+ * Checks the names of a call's options, and returns the options in normalized form. `key` is the key of a put or a
+ * delete.
+ * @throws ValidationError for an option that the call does not have, unless a read can safely ignore it.
+ */
+export function taken<T extends object>(call: CallName, options: T, key?: Key): T {
+  const list: readonly string[] = CALLS[call];
+  if (typeof options !== "object" || options === null) {
+    const example = list.length === 0 ? "" : `, with fields such as ${list.slice(-3).join(", ")}`;
+    throw new ValidationError("bad-parameter", `${call}() takes its options as an object${example}`);
+  }
+  const isRead = READS.test(call);
+  if (!isRead || kindOf(call) !== "bucket" || "ifVersion" in options) refuseConditions(call, options, list);
+  if (!isResultOf(key, options)) refuseSort(call, options, list);
+  const hasMajority = isConsistent(call) || call === "transaction";
+  if (hasMajority) refuseQuorums(options);
+  const { ttl, expires: given, explain } = options as Record<string, unknown>;
+  // Copy the options, because `explain` is called only when the response has arrived, and the program may change its
+  // object before that.
+  if (typeof explain === "function") options = copyOfOptions(call, options);
+  const expires = expiresOf(options, ttl);
+  if (expires !== given) options = { ...options, expires };
+  checkOwnOptions(options, list);
+  const harmless = isResult(options) ? RESULT_FIELDS : hasMajority ? QUORUMS : undefined;
+  (isRead ? warnOfUnknown : refuseUnknown)(`${call}()`, options, list, harmless);
+  return options;
+}

@@ -1,0 +1,27 @@
+/**
+ * A random idempotency key that the client generates for a transaction. The key determines which members store the
+ * transaction record, and those may be down while the owners of the transaction's keys are up. So after
+ * `quorum-not-met` the client generates a new key, unless an attempt with the old one may have taken effect
+ * (I553).
+ */
+import { randomUUID } from "#platform";
+import { KvorumError } from "../base/errors.js";
+
+export class DrawnKey {
+  #key = randomUUID();
+  #isFixed = false;
+
+  /**
+   * Calls `send` with the current idempotency key, for one attempt. If that fails, the error decides whether the next
+   * attempt gets a new key.
+   */
+  async use<T>(send: (idempotencyKey: string) => Promise<T>): Promise<T> {
+    try {
+      return await send(this.#key);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.effect !== "none") this.#isFixed = true;
+      else if (error.code === "quorum-not-met" && !this.#isFixed) this.#key = randomUUID();
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * A client's editors that have not ended. They save when the page is hidden or the client is closed, and pause while
+ * the client deletes their document.
+ */
+import { nameOf, type Key } from "../base/key.js";
+import { onPageEnd } from "../base/platform/page-end.js";
+
+export interface OpenEditor {
+  readonly isUnsaved: () => boolean;
+  readonly saveNow: () => void;
+  /** Closes the editor after one last attempt to save, and rejects if changes are lost. */
+  readonly end: () => Promise<void>;
+  /**
+   * The document that the editor edits, with `name` as `nameOf` returns it. `hold` pauses the editor's saves. A Yjs
+   * provider, which also registers here, has no `document`.
+   */
+  readonly document?: { readonly bucket: string; readonly name: string; readonly hold: () => HeldSaves };
+}
+
+/** An editor whose saves are paused while its client deletes the document. */
+export interface HeldSaves {
+  /**
+   * Resolves when the editor's saves that were in flight have finished. The result is the save that was stored
+   * meanwhile, if any.
+   */
+  readonly stored: Promise<StoredSave | undefined>;
+  /**
+   * Lets the editor save again. If `isGone`, the document was deleted, and the editor drops its unsaved changes, unless
+   * the user has made more since the delete began.
+   */
+  readonly release: (isGone: boolean) => void;
+}
+
+export interface StoredSave {
+  /** The causal context that the save started from. `context` is the one that its response returned. */
+  readonly from: string;
+  readonly context: Uint8Array;
+}
+
+export class OpenEditors {
+  readonly #open = new Set<OpenEditor>();
+  #stopListening: (() => void) | undefined;
+
+  /** Returns a function that removes the editor again. */
+  add(editor: OpenEditor): () => void {
+    const open = this.#open;
+    if (open.size === 0) this.#stopListening = onPageEnd(() => open.forEach((each) => each.saveNow()));
+    open.add(editor);
+    return () => {
+      if (open.delete(editor) && open.size === 0) this.#stopListening?.();
+    };
+  }
+
+  /** Pauses the saves of the editors of one key, or without `key` of a whole bucket. */
+  holdSaves(bucket: string, key?: Key): HeldSaves[] {
+    const held: HeldSaves[] = [];
+    for (const { document } of this.#open)
+      if (document?.bucket === bucket && (key === undefined || document.name === nameOf(bucket, key)))
+        held.push(document.hold());
+    return held;
+  }
+
+  /**
+   * Closes the editors, and then calls `close`. It waits for the editors only if they have unsaved changes, and rejects
+   * if those could not be saved.
+   */
+  async closeBefore(close: () => Promise<void>): Promise<void> {
+    const own = [...this.#open];
+    const mustWait = own.some((each) => each.isUnsaved());
+    const ending = Promise.allSettled(own.map((each) => each.end()));
+    const ends = mustWait ? await ending : [];
+    await close();
+    for (const end of ends) if (end.status === "rejected") throw end.reason;
+  }
+}

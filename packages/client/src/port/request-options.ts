@@ -1,0 +1,180 @@
+/**
+ * The options and results of a transport's requests. They mirror the options of a bucket's calls, but durations are
+ * numbers of milliseconds, and contexts are bytes. These types have a file of their own, so that a program that imports
+ * them compiles without Node's types.
+ */
+import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
+import type * as buckets from "./user-options.js";
+import type { QuorumReport, ReadResult } from "../base/results/read-result.js";
+import type { DrawnKey } from "./drawn-key.js";
+
+export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
+  /**
+   * The timeout in milliseconds. It is sent with the request, and members stop working on the request when it has
+   * passed.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * The longest that the request may take, in milliseconds. Up to this limit, `timeoutMs` is extended by the time that
+   * the network takes, as for connecting or for a large transfer.
+   */
+  readonly limitMs?: number | undefined;
+  /**
+   * Whether `timeoutMs` is the remainder of the default timeout, and not of one that the program has set. It may then
+   * be extended by the time that the network takes.
+   */
+  readonly mayGrow?: boolean | undefined;
+  /** Where the call records what it did, if a program subscribed to traces. */
+  readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
+  /** Whether the response must include a trace of the request's path through the cluster. */
+  readonly explain?: boolean | undefined;
+  /**
+   * Whether the request times out early if its member stops responding, even to pings. This is for callers that then
+   * retry it.
+   */
+  readonly isImpatient?: boolean | undefined;
+  /**
+   * Whether this request continues a call that is already under way, like the write of an update. If the client has too
+   * many requests in flight, it is sent before the new calls that are queued.
+   */
+  readonly isNextStep?: boolean | undefined;
+  /**
+   * Set for the requests of locks. They have a queue of their own in the client, and use a second connection if the
+   * first is busy, so other requests cannot delay them.
+   */
+  readonly isUrgent?: boolean | undefined;
+  /**
+   * How long the request may take including its wait in the client's queue, in milliseconds. It is for a call that has
+   * more time than `timeoutMs`, such as a transaction. `timeoutMs` then starts when the request leaves the queue.
+   */
+  readonly queueMs?: number | undefined;
+}
+
+/** Options of reads. */
+export interface HedgeOptions extends CallOptions {
+  /**
+   * After this many milliseconds without a response, the client also sends the read to a second member. The first
+   * response is used.
+   */
+  readonly hedgeMs?: number | undefined;
+}
+
+export interface KindOptions {
+  /** Whether the key is a register of a consistent bucket. The members refuse a key of the wrong kind. */
+  readonly consistent?: boolean | undefined;
+}
+
+export interface TransactOptions extends CallOptions {
+  /**
+   * Identifies the transaction across retries. A transaction that writes is only retried if it has an idempotency key.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /**
+   * An idempotency key that the client generates, in place of `idempotencyKey`. `RetryingTransport` gets the key for
+   * each attempt from it.
+   */
+  readonly drawnKey?: DrawnKey | undefined;
+  readonly reservation?: Transact["reservation"];
+  /**
+   * A number from 0 to below 1 that selects the coordinator. Requests with the same number go to the same member, as
+   * long as that member responds.
+   */
+  readonly affinity?: number | undefined;
+}
+
+export interface GetOptions
+  extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
+  readonly isOfDocument?: boolean | undefined;
+  /**
+   * Called before each retry of the read. For the read of an update, a retry counts like a lost race: the elapsed time
+   * is added to `lostForMs`.
+   */
+  readonly onRetry?: (() => void) | undefined;
+}
+
+/**
+ * The options of a delete, which puts have too. Without `idempotencyKey` or `operationId`, the client never retries a
+ * write that may have arrived.
+ */
+export interface DeleteOptions
+  extends CallOptions, KindOptions, Pick<buckets.DeleteOptions, "w" | "sloppy" | "idempotencyKey" | "purge"> {
+  /** The context of the read that this write is based on: the write replaces exactly the versions that it covers. */
+  readonly context?: Uint8Array | undefined;
+  /** 16 unique bytes that serve as the idempotency key, for callers that generate one for each write. */
+  readonly operationId?: Uint8Array | undefined;
+  /**
+   * The number of this attempt. With 1, the coordinator knows that there was no earlier attempt, and need not look for
+   * one.
+   */
+  readonly attempt?: number | undefined;
+  /** For a retry: the milliseconds since the first attempt began. It is undefined if that is not known. */
+  readonly ageMs?: number | undefined;
+  /**
+   * Writes only if the register's value has this version. With `*`, it writes only if the key has any value. `*` also
+   * works for patches of eventually consistent keys, and for updates of documents.
+   */
+  readonly ifVersion?: string | undefined;
+}
+
+export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifAbsent" | "expires"> {
+  /** Seconds until the value expires; 0: never. */
+  readonly ttl?: number | undefined;
+  readonly contentType?: string | undefined;
+  /**
+   * Set instead of `context` for a write that replaces only this client's own earlier writes of the key. The bytes are
+   * the context that the latest of those returned, or empty if none is known.
+   */
+  readonly own?: Uint8Array | undefined;
+  /**
+   * The change record, which tells later merges what this write has changed. It is empty if the write has none. If it
+   * is undefined, the coordinator computes one where it can.
+   */
+  readonly changes?: Uint8Array | undefined;
+  /**
+   * The merge rules of the program's resolver. They are not sent: `RuleWarningsTransport` checks the written value
+   * against them.
+   */
+  readonly rules?: MergeRules | undefined;
+  /**
+   * Marks the write as a *touch*, which stores the same value again with a new expiry, and loses to a concurrent write
+   * or delete. `touchOf` creates these bytes.
+   */
+  readonly touch?: Uint8Array | undefined;
+  /** Set to change only the expiry of a register, and keep its value. The bytes of the put are then empty. */
+  readonly keepsValue?: true | undefined;
+  /**
+   * Set if the bytes are a patch, whose media type is `contentType`. An owner reads the key from `r` replicas, and
+   * applies the patch to the result.
+   */
+  readonly patch?: { readonly r: buckets.ReadOptions["r"] } | undefined;
+  readonly document?: DocumentWrite | undefined;
+  /** The `putMany` that this put belongs to. Puts of the same group may be sent together in one message. */
+  readonly group?: PutGroup | undefined;
+}
+
+/** The puts of one `putMany`, which have different keys. */
+export interface PutGroup {
+  /**
+   * Whether the puts should be sent in batches. It becomes false once a member could not store most values of a batch,
+   * so that they had to be sent again one by one.
+   */
+  isWorthwhile: boolean;
+}
+
+export interface WriteResult {
+  /** The context covers this write and what the request's context covered, nothing else. */
+  readonly context: Uint8Array;
+  /** The number of values that the coordinator holds after the write. */
+  readonly siblings: number;
+  /** The new version, if the key is a register. */
+  readonly version?: string | undefined;
+  /** After a patch: the new value. */
+  readonly value?: Uint8Array | undefined;
+  /** When the value expires, in milliseconds since the epoch. Only patches and writes of registers report it. */
+  readonly expires?: number | undefined;
+  /** After a write of a document: the key's new state with all its versions, as a read would return it. */
+  readonly after?: ReadResult | undefined;
+  readonly quorum: QuorumReport;
+  /** The trace of the request, if it had the option `explain`. */
+  readonly trace?: Trace | undefined;
+}

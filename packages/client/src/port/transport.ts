@@ -1,0 +1,132 @@
+/**
+ * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP or a WebSocket (raw-client.ts),
+ * call a node in the same process (node-transport.ts), or wrap another transport.
+ */
+import type {
+  BucketEdit,
+  BucketConfig,
+  ConflictPage,
+  FindQuery as NodeFindQuery,
+  KeyPage,
+  Operation,
+  Primitives,
+  SubscriptionRequest,
+  SubscriptionSaid,
+  Transacted,
+  ClientWatched,
+  WatchQuery,
+} from "@kvorum/core/client";
+import type { ReadOptions } from "./user-options.js";
+import type { ItemKey, Key } from "../base/key.js";
+import type {
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  PutOptions,
+  TransactOptions,
+  WriteResult,
+} from "./request-options.js";
+import type { ReadResult } from "../base/results/read-result.js";
+import type { ClientState } from "./client-state.js";
+
+export interface PageQuery {
+  /** Maximum number of entries of a page. */
+  readonly limit: number;
+  readonly cursor: string | undefined;
+}
+
+export interface KeyQuery extends PageQuery {
+  readonly prefix: string;
+}
+
+export interface ChangePage extends Omit<ClientWatched, "kind" | "changes"> {
+  readonly changes: readonly (ItemKey & { readonly read: ReadResult })[];
+}
+
+export interface WorkPage extends Pick<SubscriptionSaid, "restart"> {
+  readonly changes: readonly (ChangePage["changes"][number] & { readonly ticket: string })[];
+}
+
+/** Lets a node leave the results out of a page, and tell only their number. */
+export interface Counting {
+  readonly isCount?: boolean | undefined;
+}
+
+export interface ConflictQuery extends PageQuery {
+  /** The bucket whose conflicts to list, or undefined for all buckets. */
+  readonly bucket: string | undefined;
+  /** Whether to also list keys that have only one value, if that value was written concurrently with a delete. */
+  readonly deletes?: boolean | undefined;
+}
+
+export interface RangeQuery extends PageQuery, Counting, Pick<ReadOptions, "r"> {
+  readonly prefix?: string | undefined;
+  readonly start?: string | undefined;
+  readonly end?: string | undefined;
+  readonly reverse?: boolean | undefined;
+}
+
+export type FindQuery = Omit<NodeFindQuery, "bucket" | "bytesMax"> & Counting;
+
+export interface FindPage {
+  /** Set if the node has left the items out. */
+  readonly count?: number;
+  readonly items: readonly (ItemKey & { readonly read: ReadResult; readonly cursor: string })[];
+  readonly cursor: string | null;
+}
+
+export interface EntryPage {
+  readonly entries: readonly (ItemKey & { readonly read: ReadResult })[];
+  readonly cursor: string | null;
+}
+
+export interface RangePage {
+  /** Set if the node has left the items out. */
+  readonly count?: number;
+  readonly items: readonly { readonly sort: string; readonly read: ReadResult }[];
+  readonly cursor: string | null;
+}
+
+/**
+ * Every call rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not modify the bytes that they
+ * pass until the call has settled.
+ */
+export interface Transport {
+  /** The id of the cluster, as in `GET /v1/cluster`. */
+  readonly cluster: string;
+  /** The user of the client's grant, if it has one. */
+  readonly user?: string | undefined;
+  readonly primitives: Primitives;
+  /** Aborted when the transport is closed; then all waiting calls end. */
+  readonly closed: AbortSignal;
+  readonly state: ClientState;
+  /** Whether the client has a token function. If so, an `unauthorized` or `forbidden` error may be temporary. */
+  readonly hasTokenFunction?: boolean | undefined;
+  /** The timeout for calls if neither the call nor the client sets one. It grows on a connection with high latency. */
+  readonly defaultTimeoutMs: number;
+  /**
+   * Checks the size of a value without sending it. Updates that share one write need this, because only the last one's
+   * value is sent. `heldBytes` is the size of the document that the value replaces, which may already exceed the limit.
+   * @throws ValidationError if a put would be rejected for its size.
+   */
+  checkSize(value: Uint8Array, heldBytes?: number): void;
+  get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
+  put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
+  delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
+  transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
+  /** Waits for the next page of changes. No transport retries this request, so the caller must. */
+  watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
+  /** Sends a request of a subscription's worker. The caller must retry it too. */
+  subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage>;
+  listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
+  listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
+  range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage>;
+  find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage>;
+  listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
+  bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
+  setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig>;
+  /** Deletes a bucket, and resolves with the default settings, which it has from then on. */
+  deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig>;
+  /** Resolves when all resources are released. Calls that still wait reject. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,18 @@
+/** Warns a program that deletes a Yjs document's key, which leaves the document as it is (I1504). */
+import { warn } from "#platform";
+import { hasSort, shownKey, type Key } from "../base/key.js";
+
+export class YjsBuckets {
+  /** The buckets in which the client has used Yjs documents, and whether the warning was already given for each. */
+  readonly #hasWarned = new Map<string, boolean>();
+
+  note(bucket: string): void {
+    if (!this.#hasWarned.has(bucket)) this.#hasWarned.set(bucket, false);
+  }
+
+  warnOfDelete(bucket: string, key: Key): void {
+    if (this.#hasWarned.get(bucket) !== false || hasSort(key)) return;
+    this.#hasWarned.set(bucket, true);
+    warn("KVORUM_YJS", `deleting the key ${shownKey(bucket, key)} does not delete a Yjs document: use deleteDoc()`);
+  }
+}

@@ -1,0 +1,193 @@
+/** The merge rules and indexes that a program declares where it opens a bucket. The first call adds those that the bucket lacks (I1200, decision 90). */
+import {
+  bucketChangeProblem,
+  indexMismatch,
+  indexText,
+  mergeRuleText,
+  type BucketConfig,
+  type MergeSettings,
+} from "@kvorum/core/client";
+import { warn } from "#platform";
+import { isPassing } from "../base/retryable.js";
+import { KvorumError, ValidationError } from "../base/errors.js";
+import type { Transport } from "../port/transport.js";
+import type { Deadline } from "../base/waits/deadline.js";
+import { disputesOf, type Dispute } from "./disputed-rules.js";
+import { BucketKinds, isForbidden, unlessForbidden } from "./kinds.js";
+import type { BucketModel } from "../port/user-options.js";
+
+type Model = { readonly [S in keyof BucketModel]-?: NonNullable<BucketModel[S]> };
+
+/**
+ * What a call needs from the declared settings: a read needs nothing, a write needs the merge rules, and a find needs
+ * its index.
+ */
+export type Need = "read" | "write" | { readonly index: string };
+
+/**
+ * All declarations of merge rules and indexes of one client. Bucket objects that declare the same share one
+ * `Declaration`, so a program may open a bucket for each request without checking its settings each time.
+ */
+export class Declarations {
+  readonly #byBucket = new Map<string, Map<string, Declaration>>();
+  readonly #deletions = new Map<string, number>();
+
+  constructor(readonly transport: Transport) {}
+
+  /**
+   * Returns the shared `Declaration` for these options, or undefined if they declare no merge rule and no index.
+   * @throws ValidationError for an invalid rule or index.
+   */
+  of(bucket: string, options: BucketModel & Kind): Declaration | undefined {
+    const { merge = {}, indexes = {}, ordered, consistent } = options;
+    const problem = bucketChangeProblem({ merge, indexes });
+    if (problem !== undefined) throw new ValidationError("bad-parameter", `the bucket ${bucket}: ${problem}`);
+    if (namesIn({ merge, indexes }).length === 0) return undefined;
+    const all = this.#byBucket.get(bucket) ?? new Map<string, Declaration>();
+    const name = JSON.stringify([merge, indexes, ordered, consistent]);
+    const model = { ...(JSON.parse(JSON.stringify({ merge, indexes })) as Model), ordered, consistent };
+    const declaration =
+      all.get(name) ?? new Declaration(this.transport, bucket, model, () => this.#deletions.get(bucket) ?? 0);
+    this.#byBucket.set(bucket, all.set(name, declaration));
+    return declaration;
+  }
+
+  /**
+   * Call this after this client has changed or deleted the bucket. Bucket objects that are opened from now on check
+   * their declaration again. After a deletion, existing objects do so too.
+   */
+  forget(bucket: string, isDeleted = false): void {
+    this.#byBucket.delete(bucket);
+    if (isDeleted) this.#deletions.set(bucket, (this.#deletions.get(bucket) ?? 0) + 1);
+  }
+}
+
+interface Kind {
+  readonly ordered?: boolean | undefined;
+  readonly consistent: boolean;
+}
+
+export class Declaration extends BucketKinds {
+  protected readonly kind = "as declared";
+  /** The settings that were last read; undefined before that, or if the token may not read them. */
+  #config: BucketConfig | undefined;
+  /**
+   * The value of `deletions()`, the number of times that this client has deleted the bucket, when the settings were
+   * last read. It is -1 before that.
+   */
+  #life = -1;
+  /** Why the rules and indexes that the bucket lacks were not added. */
+  #refusal: KvorumError | undefined;
+  /** The declared rules that the bucket contradicts, by the settings that it has last reported. */
+  disputes: readonly Dispute[] = [];
+
+  constructor(
+    transport: Transport,
+    readonly bucket: string,
+    readonly model: Model & Kind,
+    readonly deletions: () => number,
+  ) {
+    super(transport);
+  }
+
+  /**
+   * Whether a call can be sent without {@link prepare}. A read needs that only the first time, so it does not bring
+   * back the settings of a deleted bucket.
+   */
+  isReady(need: Need): boolean {
+    if (need === "read") return this.#life >= 0;
+    return this.#life === this.deletions() && this.#obstacle(need) === undefined;
+  }
+
+  /**
+   * Reads the bucket's settings, and adds the declared rules and indexes that are missing.
+   * @throws KvorumError if the bucket still lacks what the call needs.
+   */
+  async prepare(need: Need, deadline: Deadline): Promise<void> {
+    await this.ensure(this.bucket, false, deadline);
+    const obstacle = this.#obstacle(need);
+    if (obstacle !== undefined) throw obstacle;
+  }
+
+  /**
+   * Whether the settings that were last read contained a declared rule or index that this call needs. If so, a response
+   * that lacks it suggests that the bucket was deleted.
+   */
+  expects(need: Need): boolean {
+    return need !== "read" && namesIn(partsIn(this.model, this.#config, true), need).length > 0;
+  }
+
+  /** Takes note of the bucket's merge settings, which come with responses. An operator may change them at any time. */
+  see(settings: MergeSettings): void {
+    this.disputes = disputesOf(this.bucket, this.model.merge, settings);
+  }
+
+  #obstacle(need: Need): KvorumError | undefined {
+    if (need === "read") return undefined;
+    const refusal = this.#refusal;
+    const config = this.#config;
+    if (refusal !== undefined && namesIn(partsIn(this.model, config, false), need).length > 0)
+      return new KvorumError(refusal.code, refusal.message);
+    const mismatch =
+      need !== "write" && indexMismatch(need.index, indexText(this.model.indexes, need.index), config?.indexes);
+    return mismatch ? new ValidationError("bad-parameter", mismatch) : undefined;
+  }
+
+  protected async create(bucket: string, _: boolean, deadline: Deadline): Promise<void> {
+    const { model, transport } = this;
+    const life = this.deletions();
+    const isFirst = life !== this.#life;
+    // At first, `add` adds whatever is missing. Later, a rule or an index that an operator has removed must stay
+    // removed, so `restore` adds it only if the bucket was deleted. Only the members can tell these two cases apart.
+    const mode = isFirst || this.#refusal !== undefined ? "add" : "restore";
+    let config = await transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch(unlessForbidden);
+    // The strongly consistent bucket was deleted. Leave it so, because only a write may create it again (I552).
+    if (model.consistent && config !== undefined && config.consistency !== "consistent") return;
+    const missing = partsIn(mode === "add" ? model : partsIn(model, this.#config, true), config, false);
+    let refusal: KvorumError | undefined;
+    try {
+      const isLocal = Object.values(missing.indexes).some(({ local }) => local);
+      const change = { ...(isLocal && model.ordered && { ordered: true }), parts: { mode, ...missing } } as const;
+      if (namesIn(missing).length > 0)
+        config = await transport.setBucketConfig(bucket, change, { timeoutMs: deadline.left("read") });
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const why = isForbidden(error) ? "the token lacks the configure permission" : error.message;
+      error.message = `cannot add ${namesIn(missing).join(", ")} to the bucket ${bucket}: ${why}`;
+      // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
+      // settings may have taken effect.
+      if (isPassing(error) || error.effect !== "none") throw Object.defineProperty(error, "effect", { value: "none" });
+      // A token that may not read the settings cannot tell whether anything is missing.
+      if (mode === "add" && config !== undefined) refusal = error;
+    }
+    this.#config = config;
+    this.#life = life;
+    this.#refusal = refusal;
+    if (config !== undefined) this.see(config);
+    if (!isFirst || config === undefined) return;
+    if (refusal !== undefined) warn("KVORUM_NOT_AS_DECLARED", refusal.message);
+    // Reads are merged by the bucket's rule too, and a program that only reads gets no error.
+    for (const { text } of this.disputes) warn("KVORUM_NOT_AS_DECLARED", text);
+    for (const [path, rule] of refusal === undefined ? Object.entries(partsIn(model, config, false).merge) : []) {
+      const declared = `the bucket ${bucket} is declared with the rule ${mergeRuleText(rule)} for ${path}`;
+      warn("KVORUM_NOT_AS_DECLARED", `${declared}, but a link gives it none`);
+    }
+  }
+}
+
+/**
+ * Filters the declared rules and indexes. With `has`, it returns those whose path or name is in the bucket's `config`,
+ * and otherwise those that are missing there.
+ */
+function partsIn({ merge, indexes }: Model, config: BucketConfig | undefined, has: boolean): Model {
+  const some = <V>(declared: Readonly<Record<string, V>>, its: object = {}): Record<string, V> =>
+    Object.fromEntries(Object.entries(declared).filter(([name]) => Object.hasOwn(its, name) === has));
+  return { merge: some(merge, config?.merge), indexes: some(indexes, config?.indexes) };
+}
+
+/** Describes each rule and index in words, for messages. With `need`, it lists only those that such a call needs. */
+function namesIn({ merge, indexes }: Model, need?: Exclude<Need, "read">): string[] {
+  const rules = typeof need === "object" ? [] : Object.keys(merge);
+  const named = Object.keys(indexes).filter((name) => need === undefined || (need !== "write" && name === need.index));
+  return [...rules.map((path) => `the merge rule for ${path}`), ...named.map((name) => `the index ${name}`)];
+}

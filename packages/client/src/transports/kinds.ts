@@ -1,0 +1,107 @@
+/**
+ * Makes sure that a bucket has the *kind* that the program has opened it with, such as strongly consistent or ordered,
+ * when the client first uses it. If the bucket is deleted later, only a write gives it that kind again (I552).
+ */
+import { KvorumError, TimeoutError } from "../base/errors.js";
+import { isPassing } from "../base/retryable.js";
+import type { Transport } from "../port/transport.js";
+import type { Deadline } from "../base/waits/deadline.js";
+import { tracked } from "../base/waits/read-tracking.js";
+import { now } from "../base/waits/time.js";
+
+/**
+ * Concurrent calls share one request for a bucket's settings. If that request fails, a call sends its own only if its
+ * deadline is at least this much later.
+ */
+const MORE_TIME_MS = 100;
+
+/** A pending request for a bucket's settings, and the deadline of the call that sent it. */
+interface Asking {
+  readonly answered: Promise<void>;
+  readonly endMs: number;
+}
+
+export abstract class BucketKinds {
+  protected abstract readonly kind: "consistent" | "ordered" | "as declared";
+  protected readonly transport: Transport;
+  /**
+   * The buckets that this client believes to have the right kind. The value says whether the token may read the
+   * bucket's settings.
+   */
+  protected readonly known = new Map<string, boolean>();
+  /** The pending request for each bucket's settings, which concurrent calls share. */
+  readonly #asking = new Map<string, Asking>();
+  /**
+   * The buckets that have ever been in `known`. If one of these turns out to have the wrong kind, it was probably
+   * deleted.
+   */
+  protected readonly used = new Set<string>();
+
+  constructor(transport: Transport) {
+    this.transport = transport;
+  }
+
+  /** Like {@link ensure}, if this is the client's first call for the bucket. */
+  async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
+    if (!this.used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
+  }
+
+  /**
+   * Runs `work` once the bucket has the right kind. If `work` fails with `kind-fixed` because the bucket was deleted,
+   * the bucket is created again, and `work` is repeated. `isOrdered` says whether a bucket that this call creates
+   * should be ordered.
+   */
+  using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
+    return work().catch(async (error: unknown) => {
+      if (!isOtherKind(error)) throw error;
+      // Forget all buckets, not only this one. A transaction nests one call of `using` for each of its buckets, and
+      // each bucket that is still known would retry too, doubling the number of requests.
+      this.known.clear();
+      await this.ensure(bucket, isOrdered, deadline);
+      return work();
+    });
+  }
+
+  /**
+   * Resolves when the bucket is known to have the right kind, and calls `create` for that if necessary. Rejects with
+   * the error of `create`.
+   */
+  async ensure(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
+    if (this.known.has(bucket)) return;
+    let asking = this.#asking.get(bucket);
+    if (asking === undefined) {
+      const answered = this.create(bucket, isOrdered, deadline.shared()).finally(() => this.#asking.delete(bucket));
+      asking = { answered, endMs: deadline.endMs };
+      this.#asking.set(bucket, asking);
+    }
+    const { answered, endMs } = asking;
+    await tracked(deadline.within("read", answered)).catch((error: unknown) => {
+      if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
+      // The shared request had the deadline of the call that sent it. A call with more time must not fail because of
+      // that, so it tries again.
+      if (isPassing(error) && deadline.endMs - Math.max(endMs, now()) > MORE_TIME_MS)
+        return this.ensure(bucket, isOrdered, deadline);
+      if (!(error instanceof TimeoutError)) throw error;
+      const message =
+        `no member confirmed within ${deadline.timeoutMs} ms that the bucket is ${this.kind}; creating it needs ` +
+        "a majority of the members";
+      throw new TimeoutError(message, deadline.timeoutMs);
+    });
+  }
+
+  /** Reads the bucket's settings, changes them if needed, and adds the bucket to `known` and `used`. */
+  protected abstract create(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void>;
+}
+
+export function unlessForbidden(error: unknown): undefined {
+  if (!isForbidden(error)) throw error;
+}
+
+export function isOtherKind(error: unknown): boolean {
+  return error instanceof KvorumError && error.effect === "none" && error.code === "kind-fixed";
+}
+
+export function isForbidden(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "forbidden";
+}

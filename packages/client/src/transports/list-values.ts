@@ -1,0 +1,49 @@
+/** Lists keys with their values, as `kvorum export` does. Separate from RawClient, so that other programs need not load it. */
+import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core/client";
+import { nodeText } from "../base/primitives.js";
+import { checked, type RawClient } from "../connection/raw-client.js";
+import { RawSibling } from "../base/results/read-result.js";
+import type { CallOptions } from "../port/request-options.js";
+import { ANY_PARTITION } from "../connection/router.js";
+import type { KeyQuery } from "../port/transport.js";
+
+export interface ValuePage {
+  /**
+   * Decodes the entries of the page. It is a function, so that the caller can request the next page first. `value` is
+   * undefined for a key that must be read with a get of its own, for example because it has siblings.
+   */
+  readonly entries: () => { readonly key: string; readonly value: RawSibling | undefined }[];
+  readonly cursor: string | undefined;
+}
+
+/** Requests one page of a bucket's keys with their values. */
+export async function listValues(
+  { session }: RawClient,
+  bucket: string,
+  { prefix, limit, cursor = "" }: KeyQuery,
+  options: CallOptions = {},
+): Promise<ValuePage> {
+  const message = { kind: "client-states", bucket: checked(bucket), prefix, limit, cursor } as const;
+  return session.ask({ message, partition: ANY_PARTITION, isRepeatable: true, accept: valuePageOf }, options);
+}
+
+function valuePageOf(answer: Message): ValuePage | undefined {
+  if (answer.kind !== "client-states-said") return undefined;
+  const { keys, cursor } = answer;
+  return {
+    entries: () => keys.map(({ key, state }) => ({ key, value: onlyValueIn(state) })),
+    cursor: cursor || undefined,
+  };
+}
+
+function onlyValueIn(body: Uint8Array): RawSibling | undefined {
+  if (body.length === 0) return undefined;
+  try {
+    const [only, another] = valued(decodeState(new Reader(nodeText, body)));
+    return only === undefined || another !== undefined ? undefined : new RawSibling(only);
+  } catch (error) {
+    // The caller then reads this key with a get, whose error names the member that sent the malformed state.
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * With a schema, a program edits the value that a read shows, which is migrated and has its defaults. That value is the
+ * edit's *start*, and may differ from the stored one. The change record must be computed from the start, or the
+ * schema's additions would count as changes by the writer. So this file remembers the start for the bytes of each write
+ * (I1190).
+ */
+import { defaultsIn, isNamed, keptIn, storable, withDefaults } from "./defaults.js";
+import type { Default, Pointer, Show } from "./defaults.js";
+import { Part } from "./rebuild.js";
+import type { Source } from "./source.js";
+import { waited, type Steps } from "./steps.js";
+import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
+import { varyingAmong } from "./varying.js";
+
+/** A stored value and the value that the schema shows for it, both without the fields in which they are equal. */
+type Difference = readonly [stored: unknown, shown: unknown];
+
+interface Start {
+  readonly difference: Difference;
+  /** The encoded `difference`, as a write request carries it. */
+  readonly bytes: Uint8Array;
+}
+
+/** A stored value, together with the schema's output for it. */
+export interface Shown {
+  readonly bytes: Uint8Array;
+  readonly part: Part;
+  readonly isMigrated: boolean;
+  /**
+   * True if the schema rejects the value, as it may reject the `{}` that stands for a missing key. Only a patch can
+   * start from such a value.
+   */
+  readonly isRefused?: boolean;
+}
+
+interface Completing {
+  /** Paths whose defaults must be stored, in addition to those that merge rules and indexes name. */
+  readonly more?: readonly Pointer[];
+  /**
+   * The program's own value. If it has a value for a random default, that one is stored, because the program may have
+   * used it already.
+   */
+  readonly seen?: unknown;
+}
+
+const starts = new WeakMap<Uint8Array, Start>();
+
+/**
+ * The start of the edit that produced `bytes`: how the value that the schema showed differed from the stored one.
+ * Undefined if they did not differ.
+ */
+export function startOf(bytes: Uint8Array): Start | undefined {
+  return starts.get(bytes);
+}
+
+export class Starts {
+  constructor(
+    readonly exact: { decode(bytes: Uint8Array): unknown; encode(value: unknown, read: undefined): Uint8Array },
+    readonly show: Show,
+    readonly schema: object,
+  ) {}
+
+  /** Returns the stored value with the defaults added that {@link toStore} selects. */
+  *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
+    return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
+  }
+
+  /**
+   * Selects the missing defaults that a write must store. Those are the ones that differ on each run of the schema, and
+   * the ones that a merge rule or an index names, since the cluster has no schema to compute them.
+   */
+  *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
+    const { stored } = part;
+    const missing = defaultsIn(part);
+    if (missing.length === 0) return [];
+    const ofProgram = new Map(defaultsIn(new Part(stored, seen)).map(({ at, value }) => [printOf(at), value]));
+    const named = [...more, ...((yield* waited(pointers?.())) ?? [])];
+    const varying = new Set(yield* varyingAmong(missing, stored, this));
+    const wanted = missing.flatMap((each) => {
+      if (varying.has(each)) return { ...each, value: ofProgram.get(printOf(each.at)) ?? each.value };
+      return isNamed(stored, each.at, named) ? each : [];
+    });
+    return yield* storable(this.show, stored, wanted);
+  }
+
+  /**
+   * Whether an edit of this value starts from something other than what is stored, so that its start must be recorded.
+   */
+  isDerived({ bytes, part, isMigrated }: Shown): boolean {
+    return isMigrated || !same(part.stored, part.shown) || starts.has(bytes);
+  }
+
+  /**
+   * Records the start of an edit that has turned `old` into `result`, which is encoded as `written`. The start is the
+   * stored value plus the defaults that `result` stores. Pass `from` if some defaults were added to the stored value
+   * already.
+   */
+  *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
+    const part = from === old.part.stored ? old.part : new Part(from, old.part.shown);
+    const defaults = yield* storable(this.show, from, keptIn(result, from, defaultsIn(part)));
+    this.noteExactly(old, withDefaults(from, defaults), written);
+  }
+
+  noteExactly({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
+    // Updates that share one write each edit the result of the one before. So the final bytes must also inherit the
+    // start of the earlier updates.
+    const earlier = starts.get(bytes);
+    if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
+    // A migration may keep an old field, which the schema then hides. Leave it out of the start, so that the new field
+    // still counts as derived from it.
+    const hidden = isMigrated ? part.hidden : [];
+    const isShown = (name: string): boolean => !hidden.includes(name);
+    const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;
+    const own = differenceOf(isMigrated ? this.exact.decode(bytes) : part.stored, shown);
+    const difference = earlier ? ([0, 1].map((at) => joined(earlier.difference[at], own[at])) as never) : own;
+    starts.set(written, { difference, bytes: this.exact.encode(difference, undefined) });
+  }
+}
+
+function differenceOf(stored: unknown, shown: unknown): Difference {
+  if (!hasFields(stored) || !hasFields(shown)) return [stored, shown];
+  const names = namesIn(stored, shown).filter((name) => !same(member(stored, name), member(shown, name)));
+  const parts = new Map(names.map((name) => [name, differenceOf(member(stored, name), member(shown, name))]));
+  return [fieldsFrom(names, (name) => parts.get(name)?.[0]), fieldsFrom(names, (name) => parts.get(name)?.[1])];
+}
+
+function joined(first: unknown, second: unknown): unknown {
+  if (!hasFields(first) || !hasFields(second)) return first === undefined ? second : first;
+  return fieldsFrom(namesIn(first, second), (name) => joined(member(first, name), member(second, name)));
+}

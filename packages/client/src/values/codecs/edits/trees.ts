@@ -1,0 +1,107 @@
+/**
+ * Helpers that compare and traverse a program's values, which may contain more than JSON can, such as dates and bytes.
+ */
+import { base64url, inFull } from "#platform";
+import { isBytes } from "../../../base/is-bytes.js";
+
+export type Fields = Readonly<Record<string, unknown>>;
+export type Path = readonly (string | number)[];
+
+/** A stored number, kept as text because JavaScript would print it with other digits. */
+export class Digits {
+  constructor(readonly text: string) {}
+
+  toJSON(): number {
+    return Number(this.text);
+  }
+}
+
+/**
+ * A snapshot of an object such as a Map, as text from `printOf`. It is taken when the value is read, because the
+ * program may modify the object itself.
+ */
+export class Frozen {
+  constructor(readonly print: string) {}
+}
+
+export function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+export function isList(value: unknown): value is readonly unknown[] {
+  return Array.isArray(value);
+}
+
+/** Whether a value is an object that is stored field by field, unlike an array, a date or bytes. */
+export function hasFields(value: unknown): value is Fields {
+  if (!isObject(value) || value instanceof Frozen || typeof (value as Fields)["toJSON"] === "function") return false;
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+export function member(value: unknown, step: string | number): unknown {
+  return isObject(value) && Object.hasOwn(value, step) ? (value as Fields)[step] : undefined;
+}
+
+export function valueAt(value: unknown, path: Path): unknown {
+  return path.reduce(member, value);
+}
+
+export function namesIn(...values: readonly unknown[]): string[] {
+  return [...new Set(values.flatMap((value) => (hasFields(value) ? Object.keys(value) : [])))];
+}
+
+/**
+ * Builds an object from `names` and their values, and leaves out those that are undefined. It uses `fromEntries`, so
+ * that a field may be called `__proto__`.
+ */
+export function fieldsFrom(names: readonly string[], valueOf: (name: string) => unknown): Fields {
+  return Object.fromEntries(
+    names.map((name) => [name, valueOf(name)] as const).filter(([, value]) => value !== undefined),
+  );
+}
+
+/** Deep equality. The order of fields makes no difference, and an undefined field counts as missing. */
+export function same(a: unknown, b: unknown): boolean {
+  if (a === b || Object.is(a, b)) return true;
+  if (!isObject(a) || !isObject(b)) return false;
+  if (isList(a)) return isList(b) && a.length === b.length && a.every((each, at) => same(each, b[at]));
+  if (!hasFields(a)) return printOf(a) === printOf(b);
+  return (
+    hasFields(b) &&
+    Object.keys(a).every((name) => same(a[name], member(b, name))) &&
+    Object.keys(b).every((name) => b[name] === undefined || Object.hasOwn(a, name))
+  );
+}
+
+/** Returns a canonical text of a value, which is equal for values that {@link same} finds equal. */
+export function printOf(value: unknown): string {
+  if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : String(value);
+  if (value instanceof Frozen) return value.print;
+  if (value instanceof Digits) return String(value.toJSON());
+  if (isBytes(value)) return `<${base64url(value)}>`;
+  if (isList(value)) return `[${value.map(printOf).join()}]`;
+  if (hasFields(value)) {
+    const names = Object.keys(value).filter((name) => value[name] !== undefined);
+    return `{${names
+      .sort()
+      .map((name) => printOf(name) + printOf(value[name]))
+      .join()}}`;
+  }
+  if ("toJSON" in value) return printOf((value as { toJSON(): unknown }).toJSON());
+  return inFull(value);
+}
+
+/**
+ * Replaces each {@link Digits} in a value with `numberOf(text)`. Only the objects and arrays that contain one are
+ * copied.
+ */
+export function withoutDigits(value: unknown, numberOf: (text: string) => unknown): unknown {
+  if (value instanceof Digits) return numberOf(value.text);
+  if (!isList(value) && !hasFields(value)) return value;
+  let copy: object | undefined;
+  for (const [name, part] of Object.entries(value)) {
+    const plain = withoutDigits(part, numberOf);
+    if (!Object.is(plain, part)) Reflect.set((copy ??= isList(value) ? [...value] : { ...value }), name, plain);
+  }
+  return copy ?? value;
+}

@@ -1,0 +1,58 @@
+/**
+ * Finds the defaults that a schema generates anew on each read, such as an ID or the current time. An edit must store
+ * them, or they would keep changing (I1191).
+ */
+import { Recent } from "../../../base/recent.js";
+import type { Default, Show } from "./defaults.js";
+import type { Steps } from "./steps.js";
+import { isObject, same, valueAt } from "./trees.js";
+
+/**
+ * How often the schema is run to see whether a new default varies. A default that picks one of two values at random is
+ * then mistaken for a constant in only one of 65,536 processes.
+ */
+const FIRST_RUNS = 16;
+const NAMES_MAX = 1000;
+/**
+ * A number from here up is taken for a timestamp: this is the year 2001 in seconds. A constant default that is so large
+ * is stored too, which does no harm.
+ */
+const TIME_MIN = 1e9;
+
+/** For each schema, whether a default with this name has ever varied. */
+const known = new WeakMap<object, Recent<boolean>>();
+
+/**
+ * Returns those of `defaults` that differ between runs of the schema, which it runs again to find out. `defaults` are
+ * what one run has added to `stored`.
+ */
+export function* varyingAmong(
+  defaults: readonly Default[],
+  stored: unknown,
+  { schema, show }: { readonly schema: object; readonly show: Show },
+): Steps<Default[]> {
+  const names = known.get(schema) ?? new Recent<boolean>(NAMES_MAX);
+  known.set(schema, names);
+  const nameOf = ({ at }: Default): string => String(at.at(-1));
+  const varying = new Set<string>();
+  for (const each of defaults) if (names.get(nameOf(each)) === true || hasTime(each.value)) varying.add(nameOf(each));
+  for (let runs = 0; runs < FIRST_RUNS; runs++) {
+    const open = defaults.filter((each) => !varying.has(nameOf(each)));
+    if (!open.some((each) => runs === 0 || names.get(nameOf(each)) === undefined)) break;
+    const again = yield* show(stored);
+    for (const each of open)
+      if (again !== undefined && !same(valueAt(again, each.shownAt), each.value)) varying.add(nameOf(each));
+  }
+  for (const each of defaults) names.set(nameOf(each), varying.has(nameOf(each)));
+  return defaults.filter((each) => varying.has(nameOf(each)));
+}
+
+/**
+ * Whether a value looks like a time, or contains one. Running the schema again would not reveal that, because runs in
+ * quick succession may get the same time.
+ */
+function hasTime(value: unknown): boolean {
+  if (typeof value === "number") return value >= TIME_MIN && value < Number.MAX_SAFE_INTEGER;
+  if (typeof value === "string") return /\d{4}-\d\d-\d\d|\d\d?[./]\d\d?[./]\d{4}|\d:\d\d:\d\d|^\d{10,13}$/.test(value);
+  return value instanceof Date || (isObject(value) && Object.values(value).some(hasTime));
+}

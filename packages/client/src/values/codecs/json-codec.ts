@@ -1,0 +1,103 @@
+/**
+ * The JSON codec. It makes sure that a program reads a stored integer exactly (I1738), and that any number keeps its
+ * digits when the program writes the value back.
+ */
+import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
+import { utf8 } from "#platform";
+import { drawnOnce } from "../../base/primitives.js";
+import type { Codec } from "./codec.js";
+import { Digits, withoutDigits } from "./edits/trees.js";
+import { withAids, type ExactFormat } from "./merge-aids.js";
+import { digitsFor, remember, type ReadNumbers } from "./rounded.js";
+import { strictText } from "./utf8.js";
+import { jsonFormat, refuseChange } from "./value-check.js";
+
+export const JSON_TYPE = "application/json";
+
+/**
+ * A random prefix. `JSON.parse` and `JSON.stringify` support neither bigints nor exact digits, so such numbers pass
+ * through them as strings with this prefix. Being random, it cannot be forged by a stored string.
+ */
+const mark = drawnOnce();
+
+/**
+ * Creates the JSON codec. `takesToJson` allows objects with a `toJSON` method, such as dates. It is set if there is a
+ * schema, which can convert their JSON back.
+ */
+export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
+  const format = jsonFormat(takesToJson, bigint);
+  // Without the option, a large integer stays a number if that prints the same digits, as all do that JavaScript wrote.
+  const isBig = (token: string): boolean =>
+    isInteger(token) && !Number.isSafeInteger(Number(token)) && (bigint || !isExact(token));
+  const parse = (text: string, context?: string): unknown => {
+    const value: unknown = JSON.parse(text);
+    if (!mayRound(text)) return value;
+    const tokens = numbersOf(text);
+    const numbers = tokens.filter((token) => !isBig(token));
+    if (!numbers.every(isExact)) remember(numbers, context);
+    if (numbers.length === tokens.length) return value;
+    return parseMarked(text, isBig, BigInt);
+  };
+  const encode = (value: unknown, read: ReadNumbers | undefined, isMarked: boolean): Uint8Array => {
+    // A replacer makes `JSON.stringify` several times slower, so without the option, try first without one.
+    const plain = bigint ? undefined : withoutBigints(value);
+    let text = plain ?? (JSON.stringify(value, markBigint) as string | undefined);
+    if (text === undefined) throw new TypeError(`${typeof value} cannot be encoded as JSON`);
+    refuseChange(format, value, read);
+    if (read instanceof Map) text = text.replace(STRING_OR_NUMBER, (token) => digitsFor(Number(token), read) ?? token);
+    return utf8(isMarked || plain === undefined ? text.replace(new RegExp(`"${mark()}([^"]+)"`, "g"), "$1") : text);
+  };
+  const exact: ExactFormat = {
+    decode: (bytes) =>
+      parseMarked(
+        strictText.decode(bytes),
+        (token) => isBig(token) || String(Number(token)) !== token,
+        (token) => (isBig(token) ? BigInt(token) : new Digits(token)),
+      ),
+    encode: (value, read) =>
+      encode(
+        withoutDigits(value, (text) => mark() + text),
+        read,
+        true,
+      ),
+  };
+  const codec: Codec<unknown> = {
+    contentType: JSON_TYPE,
+    readsInPlace: true,
+    writes: (contentType) => contentType === JSON_TYPE || /^[^;]*[/+]json\b/i.test(contentType),
+    encode: (value, read?: ReadNumbers) => encode(value, read, false),
+    decode: (bytes, form) => parse(strictText.decode(bytes), form?.context),
+  };
+  return withAids({ parse, exact }, codec);
+}
+
+/** Returns the value's JSON, or undefined if it may contain a bigint. */
+function withoutBigints(value: unknown): string | undefined {
+  if ("toJSON" in BigInt.prototype) return undefined;
+  try {
+    return JSON.stringify(value);
+  } catch {
+    // If a bigint was not the cause, the attempt with the replacer throws the same error.
+    return undefined;
+  }
+}
+
+/** Parses JSON like `JSON.parse`, but a number for whose text `isSpecial` is true becomes `make(text)`. */
+function parseMarked(text: string, isSpecial: (token: string) => boolean, make: (token: string) => unknown): unknown {
+  const marked = text.replace(STRING_OR_NUMBER, (token) =>
+    !token.startsWith('"') && isSpecial(token) ? `"${mark()}${token}"` : token,
+  );
+  if (marked.length === text.length) return JSON.parse(text);
+  return JSON.parse(marked, (_name, part: unknown) =>
+    typeof part === "string" && part.startsWith(mark()) ? make(part.slice(mark().length)) : part,
+  );
+}
+
+/**
+ * A replacer for `JSON.stringify` that turns a bigint into a string with the prefix `mark()`. It reads the field from
+ * `this`, because `part` is already a string if the program has given `BigInt` a `toJSON` method.
+ */
+function markBigint(this: Record<string, unknown>, name: string, part: unknown): unknown {
+  const field = this[name];
+  return typeof field === "bigint" ? `${mark()}${field}` : part;
+}

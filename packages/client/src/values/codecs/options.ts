@@ -1,0 +1,27 @@
+/** The options of the codecs, which buckets of JSON values take too. */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+
+export interface NumberOptions {
+  /**
+   * All integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and not only those that a number would round.
+   * Small bigints can be written too. They are read as numbers, unless a schema refuses a number there.
+   */
+  readonly bigint?: boolean | undefined;
+}
+
+export interface SchemaOptions {
+  /**
+   * Called with a stored value that the schema rejects, and with the issues. Return the value in its current shape; the schema then
+   * validates that. The stored bytes do not change until a program writes the key again.
+   */
+  readonly migrate?: ((old: unknown, issues: readonly StandardSchemaV1.Issue[]) => unknown) | undefined;
+}
+
+/** The options of a bucket whose values are JSON. */
+export interface JsonOptions<T, In = unknown> extends NumberOptions, SchemaOptions {
+  /**
+   * A Standard Schema that validates what is read and written. Reads return its output type `T`, and writes also accept
+   * its input type `In`.
+   */
+  readonly schema?: StandardSchemaV1<In, T> | undefined;
+}

@@ -1,0 +1,77 @@
+/**
+ * Remembers the decimal fractions that were rounded when a value was decoded, so that no write stores the rounded
+ * number. The read itself must not fail, because a program that computes with fractions expects them to be approximate.
+ * A JavaScript number cannot be tagged, so a rounded one is recognized by its value.
+ */
+import { isExact, isLong, isLost } from "@kvorum/core/checks";
+import { Recent } from "../../base/recent.js";
+import type { Codec } from "./codec.js";
+
+/** The numbers of one read. Each JavaScript number maps to the texts in the stored versions that were parsed to it. */
+export type ReadNumbers = Map<number, Set<string>>;
+
+const REMEMBERED = 100_000;
+/** The numbers of recent reads, by causal context. They serve writes that pass that context. */
+const byContext = new Recent<ReadNumbers>(REMEMBERED / 10);
+/**
+ * The stored text of rounded numbers, by their rounded value. It serves writes without the read's context, such as a
+ * copy to another key. It has only numbers so long or large that a program would not produce them by chance.
+ */
+const byValue = new Recent<string>(REMEMBERED);
+let hasRounded = false;
+
+/** Remembers the numbers of a stored value of which at least one was rounded. `tokens` are their stored texts. */
+export function remember(tokens: readonly string[], context: string | undefined): void {
+  const read: ReadNumbers = readWith(context) ?? new Map();
+  for (const token of tokens) {
+    const number = Number(token);
+    read.set(number, (read.get(number) ?? new Set<string>()).add(token));
+    if (!isLost(token) || !(isLong(number) || isUnsafe(number))) continue;
+    hasRounded = true;
+    byValue.set(String(number), token);
+  }
+  if (context !== undefined) byContext.set(context, read);
+}
+
+export function readWith(context: string | null | undefined): ReadNumbers | undefined {
+  return typeof context === "string" ? byContext.get(context) : undefined;
+}
+
+/**
+ * Calls `codec.encode`, and passes the numbers of the read as a second argument. Only this package's codecs use that
+ * argument, which is not part of {@link Codec}.
+ */
+export function encodeWith<T>(
+  codec: Codec<T>,
+  value: T,
+  read: ReadNumbers | undefined,
+): Uint8Array | Promise<Uint8Array> {
+  if (read === undefined) return codec.encode(value);
+  return (codec as { encode(value: T, read: ReadNumbers): Uint8Array | Promise<Uint8Array> }).encode(value, read);
+}
+
+/**
+ * If `number` is a long decimal fraction that the read has rounded, returns its stored digits, so that a write can
+ * restore them.
+ */
+export function digitsFor(number: number, read: ReadNumbers | undefined): string | undefined {
+  const [token, other] = read?.get(number) ?? [];
+  return token !== undefined && other === undefined && isLong(number) && !isExact(token) ? token : undefined;
+}
+
+/**
+ * If `number` seems to be the rounded form of a stored number, returns that number's text for an error message.
+ * Undefined if `number` is safe to write.
+ */
+export function roundedBy(number: number, read: ReadNumbers | undefined): string | undefined {
+  if (read !== undefined) {
+    if (digitsFor(number, read) !== undefined) return undefined;
+    const same = read.get(number);
+    if (same !== undefined) return [...same].find(isLost);
+  }
+  return hasRounded ? byValue.get(String(number)) : undefined;
+}
+
+function isUnsafe(number: number): boolean {
+  return Math.abs(number) > Number.MAX_SAFE_INTEGER;
+}

@@ -1,0 +1,279 @@
+/**
+ * Adds a Standard Schema (zod, valibot, arktype, …) to a codec, so that values are validated when they are written and
+ * when they are read. The option `migrate` converts stored values of an older shape.
+ */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import { copyOf, warn } from "#platform";
+import { after } from "../../base/waits/after.js";
+import type { Codec, StoredForm } from "./codec.js";
+import { defaultsIn, withValues } from "./edits/defaults.js";
+import { edited } from "./edits/edit.js";
+import { normalForm, type Form } from "./edits/normal-form.js";
+import { noteOrigins } from "./edits/origins.js";
+import { PatchStart, type ParsedPatch, type Patchable } from "./edits/patch-start.js";
+import { Part } from "./edits/rebuild.js";
+import { basisOf, type Source } from "./edits/source.js";
+import { Starts, type Shown } from "./edits/start.js";
+import { run, tried, waited, type Steps } from "./edits/steps.js";
+import { isObject, same, valueAt, withoutDigits } from "./edits/trees.js";
+import { varyingAmong } from "./edits/varying.js";
+import { JSON_TYPE } from "./json-codec.js";
+import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
+import type { SchemaOptions } from "./options.js";
+import { DATE_REMEDY, pathOf, refusedDates, SchemaIssues } from "./schema-issues.js";
+import { encodeWith, type ReadNumbers } from "./rounded.js";
+
+type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
+type Result<T> = StandardSchemaV1.Result<T>;
+
+/**
+ * Wraps the codec `inner` with validation on both reads and writes. The code in `edits/` decides whether the schema's
+ * input or its output is stored.
+ */
+export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<unknown, T>, options: Options): Codec<T> {
+  const checked = new CheckedFormat(inner, schema, options);
+  const codec: Codec<T> = {
+    contentType: inner.contentType,
+    readsInPlace: inner.readsInPlace,
+    writes: inner.writes,
+    encode: (value, read?: ReadNumbers) => run(checked.encode(value, read)),
+    decode: (bytes, form) => checked.decode(bytes, form),
+  };
+  return withAids({ parse: aidsOf(inner).parse, schema: checked, unchecked: inner }, codec);
+}
+
+/** The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. */
+const warnedOfDates = new WeakSet<object>();
+
+class CheckedFormat<T> {
+  readonly #exact: ExactFormat;
+  /**
+   * The schema's output for each encoded value, by its bytes. If that equals what the program wrote, an update need not
+   * decode the bytes again for its result.
+   */
+  readonly #outputs = new WeakMap<Uint8Array, unknown>();
+  /** The bytes of the stored values that the schema accepted only after `migrate`. */
+  readonly #migrated = new WeakSet<Uint8Array>();
+  readonly #starts: Starts;
+
+  constructor(
+    private readonly inner: Codec<unknown>,
+    private readonly schema: StandardSchemaV1<unknown, T>,
+    private readonly options: Options,
+  ) {
+    this.#exact = aidsOf(inner).exact as ExactFormat;
+    const show = (stored: unknown): Steps<unknown> =>
+      tried(() => after(this.#checkStored(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf));
+    this.#starts = new Starts(this.#exact, show, schema);
+  }
+
+  decode(bytes: Uint8Array, form: StoredForm): T | Promise<T> {
+    const copy = copyOf(bytes);
+    return after(this.#read(bytes, form), ({ value }) => (noteOrigins(value, this.schema, copy), value));
+  }
+
+  *encode(next: unknown, read: ReadNumbers | undefined): Steps<Uint8Array> {
+    const form = this.#formFor(next, read);
+    const output = yield* waited(form.check(next));
+    return this.#noted(form.encode(yield* normalForm(form, { next, input: next, output })), output);
+  }
+
+  withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    const stored = this.#exact.decode(bytes);
+    return after(run(varyingAmong(defaultsIn(new Part(value, stored)), value, this.#starts)), (varying) => {
+      const removed = varying.map(({ shownAt }) => [shownAt, undefined] as const);
+      return removed.length === 0 ? bytes : this.#exact.encode(withValues(stored, removed), undefined);
+    });
+  }
+
+  isOutput(value: unknown, bytes: Uint8Array): boolean {
+    return same(value, this.#outputs.get(bytes));
+  }
+
+  #noted(bytes: Uint8Array, output: unknown): Uint8Array {
+    this.#outputs.set(bytes, output);
+    return bytes;
+  }
+
+  edit(next: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array> {
+    return run(this.#edit(next, source, read));
+  }
+
+  /**
+   * Returns a stored value together with what the schema shows for it. If it needs `migrate`, the migrated value counts
+   * as the stored one, so that the next write stores the new shape.
+   */
+  partOf(bytes: Uint8Array): Part | Promise<Part> {
+    const stored = this.#exact.decode(bytes);
+    return after(this.#read(bytes), ({ value, migrated }) => {
+      if (migrated !== undefined) this.#migrated.add(bytes);
+      return new Part(migrated === undefined ? stored : migrated, value);
+    });
+  }
+
+  patchable(
+    bytes: Uint8Array,
+    patch: ParsedPatch,
+    pointers: Source["pointers"],
+  ): Patchable | undefined | Promise<Patchable | undefined> {
+    return run(this.#patchable(bytes, patch, pointers));
+  }
+
+  *#patchable(bytes: Uint8Array, patch: ParsedPatch, pointers: Source["pointers"]): Steps<Patchable | undefined> {
+    const part = yield* tried(() => this.partOf(bytes));
+    const stored = part ? part.stored : yield* tried(() => this.#exact.decode(bytes));
+    if (stored === undefined) return undefined;
+    const old = { ...this.#shown(bytes, part ?? new Part(stored, stored)), isRefused: part === undefined };
+    return yield* new PatchStart(this.#starts, old, patch).prepared(pointers);
+  }
+
+  #shown(bytes: Uint8Array, part: Part): Shown {
+    return { bytes, part, isMigrated: this.#migrated.has(bytes) };
+  }
+
+  *#edit(next: unknown, source: Source, read: ReadNumbers | undefined): Steps<Uint8Array> {
+    const basis = yield* basisOf(source, next, this.schema, (bytes) => this.partOf(bytes));
+    if (basis === undefined) return yield* this.encode(next, read);
+    const form = this.#formFor(next, read, true);
+    const edit = yield* edited(form, basis, next);
+    const stored = yield* normalForm(form, edit);
+    for (const { path, old } of edit.changes) {
+      const set = valueAt(next, path);
+      const shown = valueAt(edit.output, path);
+      const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
+      if (!isConverted || !same(set, valueAt(stored, path))) continue;
+      // `source` is newer than what the program has read. So this may be no change by the program, but its old, already
+      // converted value of a field that another writer has changed. Storing that would convert it twice.
+      if (source.isLater === true)
+        throw new TypeError(
+          `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
+        );
+      // The program has read the schema's output, and what it sets would be stored as the input. Nothing tells a new
+      // input from a number that was computed from the output, which the next read would convert twice (I1739).
+      if (old.shown !== undefined)
+        throw new TypeError(
+          `the schema converts ${path.join(".") || "the value"} at each read, and would convert the new value again: set its stored value with patch, or convert it outside the schema`,
+        );
+    }
+    // Encode now, because the next step may wait for the bucket's settings, and the program may modify its value
+    // meanwhile.
+    const bytes = form.encode(stored);
+    const own = same(stored, edit.output) ? stored : this.#exact.decode(bytes);
+    const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers, { seen: next });
+    const written = result === own ? bytes : form.encode(result);
+    if (source.bytes !== undefined && !basis.isUnmerged)
+      yield* this.#starts.note(this.#shown(source.bytes, basis.roots[0] as Part), result, written);
+    return this.#noted(written, edit.output);
+  }
+
+  #formFor(next: unknown, read: ReadNumbers | undefined, isExact = false): Form {
+    const encode = (value: unknown): Uint8Array =>
+      isExact ? this.#exact.encode(value, read) : (encodeWith(this.inner, value, read) as Uint8Array);
+    return {
+      encode,
+      reread: (stored) => run(this.#reread(encode(stored), next)),
+      check: (input) =>
+        after(this.#check(isExact ? withoutDigits(input, Number) : input), (result) =>
+          result.issues === undefined
+            ? result.value
+            : run(this.#checkEncoded(() => encode(input), next, result.issues)),
+        ),
+    };
+  }
+
+  /**
+   * A second try for a value that the schema has rejected: validates its encoded form instead. For example, a schema
+   * that converts strings to dates rejects a `Date`, but accepts its JSON. The result counts only if it has the
+   * program's own values at all paths that were rejected.
+   */
+  *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<T> {
+    const result = yield* tried(() => this.#checkStored(this.inner.decode(encode(), this.inner)));
+    if (result === undefined) throw new SchemaIssues(issues);
+    const value = valueOf(result);
+    if (issues.map(pathOf).every((path) => same(valueAt(value, path), valueAt(next, path)))) return value;
+    throw new SchemaIssues(issues);
+  }
+
+  #check(value: unknown): Result<T> | Promise<Result<T>> {
+    return this.schema["~standard"].validate(value);
+  }
+
+  /**
+   * Validates a stored value. The bytes do not say whether a small integer such as 5 was a bigint. So with the option
+   * `bigint`, integers that the schema rejects are tried again as bigints.
+   */
+  #checkStored(stored: unknown): Result<T> | Promise<Result<T>> {
+    return after(this.#check(stored), (result) => {
+      if (this.options.bigint !== true || result.issues === undefined) return result;
+      const widened = result.issues.reduce((value, { path = [] }) => withBigint(value, path), stored);
+      return widened === stored ? result : after(this.#check(widened), (second) => (second.issues ? result : second));
+    });
+  }
+
+  #read(bytes: Uint8Array, form: StoredForm = this.inner): Read<T> | Promise<Read<T>> {
+    const { migrate } = this.options;
+    const stored = this.inner.decode(bytes, form);
+    return after(this.#checkStored(stored), (result): Read<T> | Promise<Read<T>> => {
+      if (result.issues === undefined) return { value: result.value };
+      if (migrate === undefined) return this.#refuse(stored, result.issues);
+      return after(migrate(stored, result.issues), (migrated) =>
+        after(this.#check(migrated), (second) =>
+          second.issues === undefined ? { value: second.value, migrated } : this.#refuse(migrated, second.issues),
+        ),
+      );
+    });
+  }
+
+  #refuse(stored: unknown, issues: readonly StandardSchemaV1.Issue[]): Promise<never> {
+    const dates = this.inner.contentType === JSON_TYPE ? run(refusedDates(this.schema, stored, issues)) : [];
+    return after(dates, (paths) => {
+      throw new SchemaIssues(issues, paths, stored);
+    });
+  }
+
+  /** Returns what a later read would return for `bytes`, which are an encoding of the program's value `next`. */
+  *#reread(bytes: Uint8Array, next: unknown): Steps<T> {
+    try {
+      return (yield* waited(this.#read(bytes))).value;
+    } catch (error) {
+      // If the schema rejects the JSON of a date that is only a default, the write succeeds without storing that
+      // default. No error would tell the program, so print a warning.
+      const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
+      if (path && !warnedOfDates.has(this.schema)) {
+        warnedOfDates.add(this.schema);
+        const what = `the default of ${path.join(".")} is not stored, and so is computed again at each read`;
+        warn("KVORUM_DATE", `${what}, because JSON has no dates and would store it as text: ${DATE_REMEDY}`);
+      }
+      throw error;
+    }
+  }
+}
+
+interface Read<T> {
+  readonly value: T;
+  readonly migrated?: unknown;
+}
+
+/**
+ * Returns a copy of `value` in which the integer at the given path is a bigint, or `value` itself if that path has no
+ * integer.
+ */
+function withBigint(value: unknown, [step, ...rest]: NonNullable<StandardSchemaV1.Issue["path"]>): unknown {
+  if (step === undefined) return Number.isSafeInteger(value) ? BigInt(value as number) : value;
+  if (typeof value !== "object" || value === null) return value;
+  const name = typeof step === "object" ? step.key : step;
+  const field: unknown = Reflect.get(value, name);
+  const widened = withBigint(field, rest);
+  if (widened === field) return value;
+  return Array.isArray(value) ? value.with(Number(name), widened) : { ...value, [name]: widened };
+}
+
+/** Whether `value` is a schema and not codec options. Some schemas are functions (arktype's). */
+export function isSchema(value: unknown): value is StandardSchemaV1 {
+  return (typeof value === "object" || typeof value === "function") && value !== null && "~standard" in value;
+}
+
+function valueOf<T>(result: StandardSchemaV1.Result<T>): T {
+  if (result.issues === undefined) return result.value;
+  throw new SchemaIssues(result.issues);
+}

@@ -1,0 +1,50 @@
+/** The values of the keyword `format` that nodes enforce. Each accepts all that Zod or Pydantic writes for it. */
+import { Pattern, type Spend } from "./pattern.js";
+
+const TIME = String.raw`([01]\d|2[0-3]):[0-5]\d(:([0-5]\d|60)(\.\d+)?)?([Zz]|[+-]\d\d:?\d\d)?`;
+const DATE = String.raw`\d{4}-\d\d-\d\d`;
+const BYTE = String.raw`(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)`;
+const AMOUNT = String.raw`\d+([.,]\d+)?`;
+const uuid = (version: string): string =>
+  `^[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-${version}[0-9a-fA-F]{3}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}$`;
+
+const PATTERNS = {
+  date: `^${DATE}$`,
+  time: `^${TIME}$`,
+  "date-time": `^${DATE}[Tt ]${TIME}$`,
+  duration: `^-?P(?!$)(${AMOUNT}[YMWD])*(T(${AMOUNT}[HMS])+)?$`,
+  email: String.raw`^[^@\s]+@[^@\s]+\.[^@\s]+$`,
+  hostname: String.raw`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*\.?$`,
+  ipv4: `^(${BYTE}\\.){3}${BYTE}$`,
+  ipv6: "^[0-9a-fA-F:.]+$",
+  uri: String.raw`^[A-Za-z][A-Za-z0-9+.-]{0,63}:`,
+  uuid: uuid("[0-9a-fA-F]"),
+  ...Object.fromEntries(["1", "3", "4", "5", "6", "7", "8"].map((version) => [`uuid${version}`, uuid(version)])),
+  // Any string has these formats.
+  password: "",
+  binary: "",
+  path: "",
+};
+
+/** A host name's conversion to ASCII takes quadratic time. */
+const URL_CHARS_MAX = 8_192;
+
+const hasRealDate = (text: string): boolean => new Date(text.slice(0, 10)).toJSON()?.startsWith(text.slice(0, 10));
+
+/** What a pattern cannot say. */
+const FURTHER: Partial<Record<string, (text: string, spend: Spend) => boolean>> = {
+  date: hasRealDate,
+  "date-time": hasRealDate,
+  ipv6: (text) => URL.canParse(`http://[${text}]`),
+  uri: (text, spend) => {
+    spend(text.length);
+    return URL.canParse(text.slice(0, URL_CHARS_MAX));
+  },
+};
+
+export const FORMAT_NAMES = Object.keys(PATTERNS);
+
+export function formatTest(name: string, spend: Spend): (text: string) => boolean {
+  const pattern = new Pattern(PATTERNS[name as keyof typeof PATTERNS], spend);
+  return (text) => pattern.test(text) && Boolean(FURTHER[name]?.(text, spend) ?? true);
+}

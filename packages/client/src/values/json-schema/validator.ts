@@ -1,0 +1,137 @@
+/**
+ * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, and a check
+ * ends when they exceed a fixed multiple of the value's size. So its time is linear, whatever the schema.
+ */
+import { canonicalJson, type Json, type SchemaValidator, type Violation } from "@kvorum/core/client";
+import type { ValidateFunction } from "ajv";
+import { FORMAT_NAMES, formatTest } from "./formats.js";
+import { COST, enforceable } from "./keywords.js";
+import { loadAjv } from "./libraries.js";
+import { Pattern } from "./pattern.js";
+import { violationsIn } from "./violations.js";
+
+const STEPS = { perCharacter: 24, beyond: 100_000 };
+const COMPILED_MAX = 1_024;
+
+const TOO_COSTLY: Violation = { path: "", message: "takes too many steps to check against the schema" };
+const EXHAUSTED = new RangeError("a check has used up its steps");
+
+class CompiledSchema {
+  readonly #schema: object;
+  readonly #isValid: ValidateFunction;
+  /** Finds all errors, which takes longer, and is compiled at the first invalid value. */
+  #explain: ValidateFunction | undefined;
+  #stepsLeft = 0;
+
+  readonly #spend = (steps: number): void => {
+    if ((this.#stepsLeft -= steps) < 0) throw EXHAUSTED;
+  };
+
+  readonly #spell = (value: unknown): string => {
+    const text = canonicalJson(value as Json);
+    this.#spend(text.length / 4);
+    return text;
+  };
+
+  /** `isNew` also checks the values of its keywords, which takes much longer than compiling. */
+  constructor(text: string, isNew: boolean) {
+    this.#schema = enforceable(JSON.parse(text)) as object;
+    this.#isValid = this.#compile({ validateSchema: isNew });
+  }
+
+  violationsOf(json: string): readonly Violation[] {
+    const value: unknown = JSON.parse(json);
+    const run = <T>(check: () => T): T | undefined => {
+      this.#stepsLeft = STEPS.beyond + STEPS.perCharacter * json.length;
+      try {
+        return check();
+      } catch (error) {
+        // A schema that refers to itself without reading a part of the value overflows the stack.
+        if (error instanceof RangeError) return undefined;
+        throw error;
+      }
+    };
+    const isValid = run(() => this.#isValid(value));
+    if (isValid !== false) return isValid === true ? [] : [TOO_COSTLY];
+    const explain = (this.#explain ??= this.#compile({ allErrors: true }));
+    const all = run(() => (explain(value) ? [] : violationsIn(explain.errors ?? [], this.#spell)));
+    // Without the complete list, nothing shows that an edit adds no violation. So these have no `kind`.
+    const first = (): Violation[] =>
+      violationsIn(this.#isValid.errors?.slice(0, 100) ?? [], String).map(({ path, message }) => ({ path, message }));
+    const violations = all ?? first();
+    this.#isValid.errors = explain.errors = null;
+    return violations;
+  }
+
+  #compile({ validateSchema = false, allErrors = false }): ValidateFunction {
+    const { Ajv2020, _ } = loadAjv();
+    const regExp = Object.assign((source: string) => new Pattern(source, this.#spend), { code: "Pattern" });
+    const ajv = new Ajv2020({
+      allErrors,
+      meta: validateSchema,
+      validateSchema: false,
+      verbose: allErrors,
+      strict: false,
+      ownProperties: true,
+      inlineRefs: false,
+      multipleOfPrecision: 9,
+      code: { regExp, optimize: false },
+    });
+    if (validateSchema) {
+      this.#stepsLeft = Infinity;
+      const [error] = ajv.validateSchema(this.#schema) === true ? [] : (ajv.errors ?? []);
+      if (error !== undefined) throw new Error(`#${error.instancePath} ${error.message}`);
+    }
+    for (const name of FORMAT_NAMES) {
+      let test: ((text: string) => boolean) | undefined;
+      ajv.addFormat(name, (text) => (test ??= formatTest(name, this.#spend))(text));
+    }
+    // Ajv's own compares each element with each other one.
+    ajv.removeKeyword("uniqueItems").addKeyword({
+      keyword: "uniqueItems",
+      type: "array",
+      errors: false,
+      error: { message: "must not have equal elements" },
+      validate: (isOn: boolean, list: unknown[]) => !isOn || new Set(list.map(this.#spell)).size === list.length,
+    });
+    const spendOn = (cost: number, value: unknown): void => this.#spend(cost + breadthOf(value));
+    ajv.addKeyword({
+      keyword: COST,
+      before: "$ref",
+      trackErrors: true,
+      code({ gen, data, schema, parentSchema, errsCount }) {
+        // After a `$ref` that fails, Ajv copies all errors so far.
+        const cost = parentSchema["$ref"] === undefined ? _`${schema}` : _`${schema} + ${errsCount} / 8`;
+        gen.code(_`${gen.scopeValue("func", { ref: spendOn })}(${cost}, ${data})`);
+      },
+    });
+    return ajv.compile(this.#schema);
+  }
+}
+
+/** What the keywords of one subschema may read of a value without descending into it. */
+function breadthOf(value: unknown): number {
+  if (typeof value === "string") return value.length / 8;
+  if (typeof value !== "object" || value === null) return 0;
+  return Array.isArray(value) ? value.length / 4 : 2 * Object.keys(value).length;
+}
+
+const compiled = new Map<string, CompiledSchema>();
+
+export const schemaValidator: SchemaValidator = {
+  problemOf(text) {
+    try {
+      const schema = new CompiledSchema(text, true);
+      const isEndless = ["null", "{}", "[]", '""', "0"].some((json) => schema.violationsOf(json)[0] === TOO_COSTLY);
+      return isEndless ? 'its keywords "$ref" go in a circle, or multiply the work of a check' : undefined;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  },
+  violationsOf(text, json) {
+    if (compiled.size > COMPILED_MAX) compiled.clear();
+    const schema = compiled.get(text) ?? new CompiledSchema(text, false);
+    compiled.set(text, schema);
+    return schema.violationsOf(json);
+  },
+};

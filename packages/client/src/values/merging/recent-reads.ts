@@ -1,0 +1,106 @@
+/**
+ * Remembers this process's recent reads by their causal contexts. A write with such a context can then compute its own
+ * change record, even if other writes have since replaced those versions in the cluster.
+ */
+import { randomUUID, sha256, utf8 } from "#platform";
+import {
+  contentOf,
+  equalBytes,
+  peekContext,
+  recordOfWrite,
+  changesOfWrite,
+  startIn,
+  type MergeVersion,
+  type RecordOptions,
+} from "@kvorum/core/client";
+import { startOf } from "../codecs/edits/start.js";
+import { contextBytes } from "../../base/results/context-text.js";
+import type { ReadResult } from "../../base/results/read-result.js";
+import { MERGING } from "./conflicted.js";
+import { ofReads, ofWrites, recall, type Basis } from "./memory.js";
+import { joinedRules, NO_RULES } from "./rules.js";
+
+export type { Basis };
+
+export function rememberRead({ read, rules }: Basis): void {
+  const context = read.contextText;
+  if (context === "") return;
+  const known = recall(context, "state", true);
+  if (known !== undefined && known.rules === rules && known.isWider !== true) return;
+  if (read.merging.changes !== "off")
+    ofReads.remember(context, "state", { read: read.copy(), rules }, read.body.length);
+}
+
+/**
+ * Remembers `after`, the key's whole state after the write that returned `context`. It may include versions of other
+ * writers, which this writer has not seen.
+ */
+export function rememberState(context: string, after: ReadResult): void {
+  const isCovered = ({ dot }: MergeVersion): boolean =>
+    peekContext(MERGING.text, contextBytes(context))?.vector.covers(dot) === true;
+  const isWider = context !== after.contextText && !after.versions.every(isCovered);
+  // The response to a late repeat of a write may lack the write's own versions, which the first response had.
+  if (isWider && recall(context, "state") !== undefined) return;
+  ofWrites.remember(context, "state", { read: after.copy(), rules: undefined, isWider }, after.body.length);
+}
+
+/**
+ * Remembers the value of a write, from which a later edit with the write's context starts. It is skipped if the value
+ * is the only version in `after`, which is remembered already.
+ */
+export function rememberWritten(context: string, bytes: Uint8Array, after?: ReadResult): void {
+  const only = after?.contextText === context && after.versions.length === 1 ? after.versions[0] : undefined;
+  if (only === undefined || !equalBytes(only.value, bytes))
+    ofWrites.remember(context, "written", new Uint8Array(bytes), bytes.length);
+}
+
+export function recentRead(context: string | null | undefined): Basis | undefined {
+  const known = recall(context, "state");
+  return known?.isWider === true ? undefined : known;
+}
+
+/**
+ * Computes the change record of a put whose writer found the key missing (I1131). Only the bucket's settings are taken
+ * from `read`, because the key may have got a value since. `name` is the put's idempotency key. It is the same for all
+ * attempts, so that the elements which they insert count only once.
+ *
+ * With `initial`, the put is an edit of that value, so the counters of concurrent creations add up (I1684).
+ */
+export function recordOfCreation(
+  read: ReadResult,
+  written: Pick<MergeVersion, "value" | "contentType">,
+  name: string = randomUUID(),
+  initial?: Uint8Array,
+): Uint8Array | undefined {
+  const { merge = NO_RULES, changes } = read.merging;
+  const receipt = sha256(utf8(name), 8);
+  const from = initial && contentOf({ value: initial, contentType: written.contentType }, MERGING.text);
+  const how =
+    from?.kind === "json"
+      ? {
+          initial: from.value,
+          changes: changesOfWrite(changes, true),
+          start: startIn(startOf(written.value)?.bytes, MERGING.text),
+        }
+      : { isBlind: true, expiresAlone: true };
+  return recordOfWrite([], written, merge, { ...MERGING, changes, receipt, ...how });
+}
+
+/**
+ * The change record of a write that has exactly the context of `read`. Every attempt of the write must send this record,
+ * or have the same idempotency key, `name`.
+ */
+export function recordOf(
+  { read, rules }: Basis,
+  written: Pick<MergeVersion, "value" | "contentType">,
+  intent: RecordOptions["intent"],
+  name: string = randomUUID(),
+): Uint8Array | undefined {
+  const { merge = NO_RULES, changes } = read.merging;
+  const { text, keyedHash, mergeText } = MERGING;
+  const writeId = sha256(utf8(name), 8);
+  const start = startIn(startOf(written.value)?.bytes, text);
+  // The client cannot know whether its write will be concurrent with another, and so keeps the ancestor in any case.
+  const options = { text, keyedHash, mergeText, changes: changesOfWrite(changes, true), start, intent, writeId };
+  return recordOfWrite(read.versions, written, joinedRules(merge, rules), options);
+}

@@ -1,0 +1,23 @@
+/**
+ * Combines a bucket's merge rules with those that a program has passed to its resolver. Merges and writes must use the
+ * same combination.
+ */
+import type { MergeRules } from "@kvorum/core/client";
+
+export const NO_RULES: MergeRules = {};
+
+/** For each resolver that `threeWay({ rules })` has created, its rules. */
+export const resolverRules = new WeakMap<object, MergeRules | undefined>();
+
+/**
+ * Caches the combined rules, by the resolver's rules. The core prepares each rules object only once, so the same pair
+ * must give the same object again.
+ */
+const joined = new WeakMap<MergeRules, { readonly bucket: MergeRules; readonly both: MergeRules }>();
+
+export function joinedRules(bucket: MergeRules, own: MergeRules | undefined): MergeRules {
+  if (own === undefined) return bucket;
+  let known = joined.get(own);
+  if (known?.bucket !== bucket) joined.set(own, (known = { bucket, both: { ...bucket, ...own } }));
+  return known.both;
+}

@@ -1,0 +1,83 @@
+/**
+ * Builds JSON stand-ins for values that are not stored as JSON, so that the merge can compare them. Such values come
+ * from MessagePack, a program's own codec, or a test. They have no change records, so the merge can keep only the parts
+ * that are equal, and those that writers created without having seen each other's.
+ */
+import {
+  isJsonList,
+  isJsonObject,
+  printJson,
+  stampAt,
+  VersionVector,
+  type Json,
+  type MergeVersion,
+} from "@kvorum/core/client";
+import { utf8 } from "#platform";
+import { canonical, checkDepth } from "../resolvers/canonical.js";
+import type { Sibling } from "../../base/results/sibling.js";
+
+export class StandIns {
+  /**
+   * The original values of the leaves, that is, of all parts except lists and plain objects. In the JSON, each leaf is
+   * replaced by its canonical text, which is its key here.
+   */
+  readonly #parts = new Map<string, unknown>();
+
+  /**
+   * Builds the JSON version that stands in for a sibling. `stored` is the version that the sibling was decoded from, if
+   * it came from a read.
+   */
+  versionOf(sibling: Sibling<unknown>, place: number, stored: MergeVersion | undefined): MergeVersion {
+    const { dot, clock, stamp, origin = sibling.origin } = stored ?? madeUp(sibling, place);
+    const value = utf8(printJson(this.#jsonOf(sibling.value, 0)));
+    const { sites, release02 } = stored ?? {};
+    return { dot, clock, stamp, origin, sites, release02, contentType: "application/json", value };
+  }
+
+  valueOf(json: Json): unknown {
+    if (isJsonList(json)) return json.map((element) => this.valueOf(element));
+    if (!isJsonObject(json)) return this.#parts.get(json as string);
+    return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, this.valueOf(member)]));
+  }
+
+  #jsonOf(value: unknown, depth: number): Json {
+    checkDepth(value, depth);
+    if (Array.isArray(value)) return value.map((element) => this.#jsonOf(element, depth + 1));
+    if (depth === 0 ? isRecord(value) : isPlain(value)) {
+      const members = Object.entries(value as object).filter(([, member]) => member !== undefined);
+      return Object.fromEntries(members.map(([name, member]) => [name, this.#jsonOf(member, depth + 1)]));
+    }
+    const text = canonical(value, depth);
+    this.#parts.set(text, value);
+    return text;
+  }
+}
+
+/**
+ * Whether a value is a plain object or an instance of a program's own class, but not of a built-in one such as Date.
+ */
+function isRecord(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+function isPlain(value: unknown): boolean {
+  return isRecord(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value) as object | null);
+}
+
+/**
+ * Makes up a dot and a vector clock for a sibling that has no stored version, so that it is concurrent with all others.
+ * Siblings that were written with a context get a common earlier write in their clocks, whose value is unknown.
+ */
+function madeUp(
+  { timestamp, origin }: Sibling<unknown>,
+  place: number,
+): Pick<MergeVersion, "dot" | "clock" | "stamp" | "origin"> {
+  const dotOf = (instance: number) => ({ actor: { instance, boot: 0, birth: 0, chain: 0 }, n: 1 });
+  const dot = dotOf(place + 1);
+  const clock = VersionVector.of(dot);
+  return {
+    dot,
+    clock: origin?.context === false ? clock : clock.union(VersionVector.of(dotOf(0))),
+    stamp: stampAt(timestamp),
+  };
+}

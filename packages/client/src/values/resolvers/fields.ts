@@ -1,0 +1,142 @@
+/**
+ * Implements `resolvers.fields()`. It merges JSON objects as `threeWay` does, but resolves the remaining conflicts
+ * itself: with the program's function for the field, or by taking the newest value.
+ */
+import { isJsonObject, withoutAnnex, type Held, type Merge, type OpenPath } from "@kvorum/core/client";
+import { refuseUnlisted } from "../../base/unknown-options.js";
+import { aidsOf } from "../codecs/merge-aids.js";
+import { ConflictError } from "../../base/errors.js";
+import { Conflicted } from "../merging/conflicted.js";
+import { mergeSiblings } from "../merging/merge-siblings.js";
+import type { Sibling } from "../../base/results/sibling.js";
+import { same } from "./canonical.js";
+import { byAge, Undecided, type Resolver } from "./resolver.js";
+
+/** For each field, a function that merges two different values of it. */
+export type FieldRules<T> = {
+  readonly [F in keyof T]?: (a: Exclude<T[F], undefined>, b: Exclude<T[F], undefined>) => T[F];
+};
+
+export interface FieldsOptions<T> {
+  /**
+   * Rules for fields that several siblings changed, or may have changed, used instead of `otherwise`. If all rules are
+   * commutative, associative and idempotent (`Math.max`, a union), so is the whole merge.
+   */
+  readonly rules?: FieldRules<T>;
+  /**
+   * What happens to a field in conflict that has no rule. `newest` (the default) takes the newest value, and the others
+   * are lost. `refuse` throws a ConflictError that names the fields, so that a person can resolve them.
+   */
+  readonly otherwise?: "newest" | "refuse";
+}
+
+type Rule = (a: unknown, b: unknown) => unknown;
+
+export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Resolver<T> {
+  refuseUnlisted("fields()", options, ["rules", "otherwise"]);
+  const { rules, otherwise = "newest" } = options;
+  const ruled = new Map(Object.entries(rules ?? {}).filter(([, rule]) => rule !== undefined) as [string, Rule][]);
+  return (siblings) => {
+    const names = new Set(siblings.flatMap(({ value }) => [...fieldsOf(value).keys()]));
+    const fits = ({ draft }: Merge): boolean =>
+      isJsonObject(draft) && (names.size === 0 || Object.keys(draft).some((name) => names.has(name)));
+    const codec = Conflicted.of(siblings)?.codec;
+    if (codec === undefined || aidsOf(codec).parse !== undefined) return mergeFields(siblings, fits);
+    // A program's own codec may store extra fields that it derives from the value, such as a checksum, and merging the
+    // stored JSON would make those wrong. So the decoded values are merged instead, if the stored JSON has extra fields
+    // or its merge fails.
+    const addsNothing = ({ draft }: Merge): boolean => Object.keys(draft ?? {}).every((name) => names.has(name));
+    try {
+      return mergeFields(siblings, (merge) => fits(merge) && addsNothing(merge));
+    } catch (error) {
+      if (error instanceof ConflictError) return mergeFields(siblings, () => false);
+      throw error;
+    }
+  };
+
+  /**
+   * Merges the siblings field by field. `fits` is given the merge of the stored JSON, and says whether to use it. If
+   * not, the decoded values are merged instead.
+   */
+  function mergeFields(siblings: readonly Sibling<T>[], fits: (merge: Merge) => boolean): T {
+    const answered = new Map<string, OpenPath>();
+    const decide = (open: OpenPath): Held | undefined => {
+      if (otherwise === "refuse" && !ruled.has(fieldOf(open)) && !isOnlyMissing(open)) return undefined;
+      answered.set(open.path, open);
+      return newestAt(open);
+    };
+    const merge = mergeSiblings(siblings, { decide, fits });
+    if (merge.open.length > 0) {
+      if (merge.read !== undefined) merge.read.unmerged = merge.unmerged();
+      throw new Undecided(`the siblings differ in ${quoted(new Set(merge.open.map(fieldOf)))}`);
+    }
+    const opens = [...answered.values()];
+    if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
+    const merged = fieldsOf(merge.value());
+    // A field's rule should also apply if several siblings have changed a text or a list without IDs in it, which the
+    // merge above combines item by item. To find those fields, merge again with such values compared as wholes.
+    const sequences = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, as: withoutAnnex }).open;
+    for (const [field, rule] of ruled) {
+      const within = [...opens, ...sequences].filter((open) => fieldOf(open) === field);
+      const values = rivalsOf(siblings, within).flatMap(({ value }) => {
+        const fields = fieldsOf(value);
+        return fields.has(field) ? [fields.get(field)] : [];
+      });
+      // Skip the rule if the field has no conflict and the merge has taken it from one sibling, because then no other
+      // sibling has changed it.
+      const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
+      if (values.length === 0 || (within.length === 0 && isTaken)) continue;
+      merged.set(
+        field,
+        values.reduce((mine, theirs) => (same(mine, theirs) ? theirs : rule(mine, theirs))),
+      );
+    }
+    // Sorted, so that all clients produce the same bytes. `fromEntries` defines fields instead of assigning them, so
+    // that `__proto__` stays a normal field.
+    return Object.fromEntries([...merged].toSorted(([a], [b]) => (a < b ? -1 : 1))) as T;
+  }
+}
+
+function fieldOf({ steps: [field] }: OpenPath): string {
+  return typeof field === "string" ? field : "";
+}
+
+/**
+ * Whether the only conflict in a top-level field is that some siblings lack it. The others agree on its value, and it
+ * is not known whether the field was added or removed.
+ */
+function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
+  return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
+}
+
+/**
+ * Chooses the newest of the conflicting values at a path. A value wins over a removal, even a newer one. The exception
+ * is a nested path of which it is not known who changed it: there the newest sibling wins even if it has nothing, so
+ * that the whole field comes from one sibling.
+ */
+function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
+  return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
+}
+
+/**
+ * Returns the siblings whose values a field's rule must merge, the oldest first. If the conflict is about the whole
+ * field, those are the siblings that have its conflicting values. Otherwise they are all siblings.
+ */
+function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
+  const places =
+    open?.steps.length === 1 && open.order === undefined
+      ? open.candidates.flatMap(({ versions }) => versions)
+      : undefined;
+  return siblings.filter((_, place) => places?.includes(place) !== false).sort(byAge);
+}
+
+function fieldsOf(value: unknown): Map<string, unknown> {
+  const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
+  if (!isObject) throw new TypeError("fields() merges JSON objects, and this sibling is something else");
+  return new Map(Object.entries(value).filter(([, field]) => field !== undefined));
+}
+
+function quoted(fields: ReadonlySet<string>): string {
+  const names = [...fields].toSorted().map((field) => JSON.stringify(field));
+  return `${names.length === 1 ? "field" : "fields"} ${names.join(", ")}`;
+}

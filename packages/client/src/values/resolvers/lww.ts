@@ -1,0 +1,67 @@
+/**
+ * The resolver that keeps the newest value, and the warning to a program that uses it where the cluster keeps siblings.
+ */
+import { compareAge, type Sibling as StoredSibling } from "@kvorum/core/client";
+import { warn } from "#platform";
+import { Conflicted } from "../merging/conflicted.js";
+import type { Transport } from "../../port/transport.js";
+import { newest, type AnyResolver } from "./resolver.js";
+
+/**
+ * The resolver that keeps the newest sibling. All buckets share this one function, so that the client can recognize it
+ * by identity, and decode only the newest sibling.
+ */
+export const lastWriteWins: AnyResolver = (siblings) => {
+  const versions = Conflicted.of(siblings)?.versionsOf(siblings).versions;
+  return ((versions && siblings[placeOfNewest(versions)]) ?? newest(siblings)).value;
+};
+
+/**
+ * Returns the index of the newest version, by the same order that the cluster uses. In that order, a touch counts as
+ * old as the value that it has rewritten.
+ */
+export function placeOfNewest(versions: readonly StoredSibling[]): number {
+  return versions.indexOf(versions.reduce((best, version) => (compareAge(best, version) < 0 ? version : best)));
+}
+
+/**
+ * Checks once for each bucket that is read with {@link lastWriteWins} whether the cluster keeps siblings there. If so,
+ * they accumulate and are sent with every read, although only one of them counts.
+ */
+export class LwwAdvice {
+  readonly #asked = new Set<string>();
+
+  /**
+   * `transport` should be one below the tracing layer, so that the program does not see a request that it has not made.
+   */
+  constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
+
+  /** Suppresses the warning for this bucket. */
+  waive(bucket: string): void {
+    this.#asked.add(bucket);
+  }
+
+  /**
+   * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. If the
+   * request fails, it is repeated at the next read.
+   */
+  check(bucket: string): void {
+    if (this.#asked.has(bucket)) return;
+    this.#asked.add(bucket);
+    this.transport.bucketConfig(bucket, {}).then(
+      ({ conflicts }) => conflicts === "lww" || warn("KVORUM_LWW_IN_CLIENT", textFor(bucket)),
+      () => this.#asked.delete(bucket),
+    );
+  }
+}
+
+function textFor(bucket: string): string {
+  const setting = `kv.configure(${JSON.stringify(bucket)}, { conflicts: "lww" })`;
+  return `the bucket ${bucket} is read with resolvers.lww(), but the cluster keeps siblings for it (conflicts: "siblings"). To let the cluster keep only the newest value: ${setting}`;
+}
+
+/**
+ * Like {@link lastWriteWins}, except that a key has no value if a delete was concurrent with an update of it.
+ * `Versions.resolvedOf` recognizes this resolver, because resolvers are not given the deletes.
+ */
+export const deleteWins: typeof lastWriteWins = (...given) => lastWriteWins(...given);

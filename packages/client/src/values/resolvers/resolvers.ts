@@ -1,0 +1,103 @@
+/** The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common types. */
+import { historyOf } from "../merging/conflicted.js";
+import { resolverRules } from "../merging/rules.js";
+import { canonical, compareText } from "./canonical.js";
+import { counter, type Counter } from "./counter.js";
+import { fieldsResolver, type FieldsOptions } from "./fields.js";
+import { lastWriteWins } from "./lww.js";
+import { Undecided, type AnyResolver, type Resolver } from "./resolver.js";
+import { threeWayResolver, type ThreeWayOptions } from "./three-way.js";
+import { union } from "./union.js";
+
+/** Types that `<` compares in the same way on all machines. */
+export type Ordered = number | bigint | string | Date;
+
+export const resolvers = {
+  /**
+   * Merges like git: a change that only one writer made is kept, in JSON by path and in text by line. If several
+   * writers changed the same path, the merge rule for that path applies. Without a rule, the read rejects with a
+   * {@link ConflictError}, which has the conflicts in `paths` and the rest of the value in `merged`.
+   *
+   * Only values that are stored as JSON or text have change records. With `msgpack()` and other formats, rules do not
+   * apply, and every difference is a conflict, unless the writers created the key independently.
+   */
+  threeWay(options: ThreeWayOptions = {}): AnyResolver {
+    return threeWayResolver(options);
+  },
+
+  /**
+   * Combines two values at a time until one is left. If `merge` is commutative, associative and idempotent, all clients
+   * get the same result, in any order of the siblings; `checkResolver` tests this.
+   */
+  merge<T>(merge: (a: T, b: T) => T): Resolver<T> {
+    return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => merge(a, b));
+  },
+
+  /** Treats lists as sets: the result has every element of any sibling once. See {@link union}. */
+  union<E>(by?: (element: E) => unknown): Resolver<E[]> {
+    return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => union(a, b, by));
+  },
+
+  /**
+   * The greatest value, or the value for which `select` returns the greatest result. If two different values are
+   * equally great, the one whose JSON sorts last.
+   */
+  max<T>(select: (value: T) => Ordered = (value) => value as Ordered): Resolver<T> {
+    return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => (isHigher(select, b, a) ? b : a));
+  },
+
+  /**
+   * Merges {@link Counter} values, and keeps all increments. Such a value grows with each process that counts, which a
+   * number with the merge rule `sum` does not.
+   */
+  counter(): Resolver<Counter> {
+    return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => counter.merge(a, b));
+  },
+
+  /**
+   * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: see {@link FieldsOptions}.
+   *
+   * If it is not known who changed a field, it has to guess. It keeps a field that only some siblings have, and treats
+   * different values as a conflict. It then warns, and lists those paths in the result's `guessed`.
+   */
+  fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
+    return fieldsResolver(options);
+  },
+
+  /**
+   * Keeps the newest value by timestamp. The others are **lost**, although their writes were acknowledged; which of two
+   * concurrent writes remains depends on the clocks. Use it where that is acceptable, such as for values that are
+   * rewritten regularly. The cluster itself can do this too: `kv.configure(bucket, { conflicts: "lww" })`.
+   */
+  lww(): AnyResolver {
+    return lastWriteWins;
+  },
+
+  /**
+   * Your own function, which gets each sibling's value, dot, clock, timestamp and origin, and as its second argument the
+   * `{ ancestor }`. Passing the function itself does the same.
+   */
+  custom<T>(resolve: Resolver<T>): Resolver<T> {
+    const custom: Resolver<T> = (siblings, history = historyOf(siblings)) => resolve(siblings, history);
+    resolverRules.set(custom, resolverRules.get(resolve));
+    return custom;
+  },
+
+  /**
+   * Leaves all conflicts to a person: a read of several siblings rejects with a {@link ConflictError} that carries
+   * them, and `conflicts()` lists the key.
+   */
+  manual(): AnyResolver {
+    return (siblings) => {
+      throw new Undecided(`${siblings.length} siblings need to be resolved manually`);
+    };
+  },
+} as const;
+
+function isHigher<T>(select: (value: T) => Ordered, a: T, b: T): boolean {
+  const x = select(a);
+  const y = select(b);
+  if (x > y) return true;
+  if (x < y) return false;
+  return compareText(canonical(a), canonical(b)) > 0;
+}

@@ -1,0 +1,32 @@
+/** The console's saves of documents. Like every save, each applies once, however often it is sent (I1680). */
+import { createHash } from "node:crypto";
+import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
+import { NodeFailure } from "../../../base/node-failure.js";
+import type { Name, NodeKeys, Saver } from "../../../conflicts/node-keys.js";
+import { resolve, type Decision, type Resolved } from "../../../conflicts/resolve.js";
+import { ProblemError } from "../problem.js";
+
+export class Saves {
+  /** The saves in progress, by the ID of their decision. The second half of a double click waits for the first. */
+  readonly #running = new Map<string, Promise<Resolved>>();
+
+  run(keys: NodeKeys, name: Name, decision: Decision, saver: Saver): Promise<Resolved> {
+    const id = createHash("sha256")
+      .update(JSON.stringify([name, saver, decision.result]))
+      .digest("hex")
+      .replace(/(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
+    const read = saver.readName[0] === readKinds.nothing ? { context: new Uint8Array(), state: undefined } : {};
+    const saving =
+      this.#running.get(id) ??
+      resolve(keys, name, { ...decision, ...read, id, saver })
+        .catch(refuseUsed)
+        .finally(() => this.#running.delete(id));
+    this.#running.set(id, saving);
+    return saving;
+  }
+}
+
+function refuseUsed(error: unknown): never {
+  const isUsed = error instanceof NodeFailure && error.problem.code === "idempotency-mismatch";
+  throw isUsed ? new ProblemError("context-used", CONTEXT_USED) : error;
+}

@@ -1,0 +1,41 @@
+/** Puts the name of a read before each context of a document that the API hands out, and takes it off again (decision 109). */
+import {
+  contextText,
+  newReadName,
+  READ_NAME_CHARS,
+  readKinds,
+  readNameIn,
+  type ReadKind,
+} from "@kvorum/client/internal";
+import { peekLive, Reader, type Got } from "@kvorum/core";
+import type { RestContext } from "../exchange.js";
+
+const NAME_BYTES = (READ_NAME_CHARS * 3) / 4;
+
+/** The name for a new read. It is empty while a member of release 0.6, which would refuse it, may get the save. */
+export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
+  return node.hasRelease06() ? "" : newReadName(kind);
+}
+
+/** A context that is empty, as in a consistent bucket, stays so. */
+export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
+  return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);
+}
+
+export function kindOfRead({ primitives }: RestContext, { body }: Got): ReadKind {
+  const hasValue = body.length > 0 && peekLive(new Reader(primitives.text, body)).valued > 0;
+  return hasValue ? readKinds.value : readKinds.nothing;
+}
+
+export function namedRead(api: RestContext, got: Got): Got {
+  return got.context.length === 0 ? got : { ...got, context: namedContext(api, got.context, kindOfRead(api, got)) };
+}
+
+/** Splits a context that a client has sent into the name of its read, if it has one, and the cluster's token. */
+export function splitContext(context: Uint8Array): {
+  readonly readName: string | undefined;
+  readonly token: Uint8Array;
+} {
+  const readName = context.length < NAME_BYTES ? undefined : readNameIn(contextText(context.subarray(0, NAME_BYTES)));
+  return { readName, token: readName === undefined ? context : context.subarray(NAME_BYTES) };
+}

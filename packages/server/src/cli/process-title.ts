@@ -1,0 +1,15 @@
+/** Keeps tokens out of the list of processes, which every user of the machine can read. */
+
+const SECRET_OPTION = /^(--(?:join-|link-)?token)(=.*)?$/s;
+
+/** The command line with `*` in place of each token. Undefined if it has none. */
+export function titleWithoutSecrets(args: readonly string[]): string | undefined {
+  if (!args.some((each) => SECRET_OPTION.test(each))) return undefined;
+  const shown = args.map((each, at) => {
+    const [, option, value] = SECRET_OPTION.exec(each) ?? [];
+    if (value !== undefined) return `${option}=*`;
+    const before = SECRET_OPTION.exec(args[at - 1] ?? "");
+    return before !== null && before[2] === undefined ? "*" : each;
+  });
+  return shown.join(" ");
+}

@@ -1,0 +1,65 @@
+/** Removes what the inbox keeps about keys that were purged, or deleted with their bucket. */
+import { limits, type Purged } from "@kvorum/core";
+import { forgetDecisions } from "./history.js";
+import { dropRecord, namesWithRecords } from "./key-record.js";
+import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
+import { isEmptyNote, namedBy, readNotes, setNote } from "./notes.js";
+
+/** The replicas remove the bucket's records for undo. */
+export function forgetBucket(keys: NodeKeys, bucket: string): Promise<void> {
+  return forget(keys, (name) => name.bucket === bucket);
+}
+
+/** Handles the purges that arrive while it is busy together, because all of them change the same two documents. */
+export class PurgedKeys {
+  #waiting: Purged[] = [];
+  #isBusy = false;
+
+  constructor(
+    private readonly keys: NodeKeys,
+    private readonly onError: (error: unknown) => void,
+  ) {}
+
+  add(purged: Purged): void {
+    this.#waiting.push(purged);
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    // The node is in the middle of a write.
+    setImmediate(() => void this.#work());
+  }
+
+  async #work(): Promise<void> {
+    while (this.#waiting.length > 0) await erase(this.keys, this.#waiting.splice(0)).catch(this.onError);
+    this.#isBusy = false;
+  }
+}
+
+async function erase(keys: NodeKeys, purges: readonly Purged[]): Promise<void> {
+  const ofKeys = new Map(purges.filter(({ isPrefix }) => !isPrefix).map((each) => [nameOf(each), each]));
+  const ofPrefixes = purges.filter(({ isPrefix }) => isPrefix);
+  // A node that was down learns of a purge late, when the key may have a new life.
+  const isErased = (name: Name, atMs: number): boolean =>
+    [ofKeys.get(nameOf(name)), ...ofPrefixes.filter((each) => hasPrefix(name, each))].some(
+      (each) => each !== undefined && atMs <= each.atMs + limits.clockSkewMaxMs,
+    );
+  const names = ofPrefixes.length > 0 ? namesWithRecords(keys) : ofKeys.values();
+  for await (const name of names) if (isErased(name, 0)) await dropRecord(keys.renewed(), name, isErased);
+  await forget(keys.renewed(), isErased);
+}
+
+function hasPrefix({ bucket, key }: Name, prefix: Purged): boolean {
+  return bucket === prefix.bucket && key.startsWith(prefix.key);
+}
+
+/** Removes keys from the two documents that concern all buckets. */
+async function forget(keys: NodeKeys, isErased: (name: Name, atMs: number) => boolean): Promise<void> {
+  await forgetDecisions(
+    keys,
+    ({ bucket, key, sort, at }) => bucket !== null && isErased({ bucket, key: key ?? "", sort }, at),
+  );
+  for (const [text, note] of Object.entries(await readNotes(keys))) {
+    const name = namedBy(text);
+    if (name === undefined || isEmptyNote(note) || !isErased(name, note.at)) continue;
+    await setNote(keys, name, { postponed: null, assigned: null, by: null, at: keys.nowMs() });
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Refuses a start beside running members of too old a release (I931). It only reads the data directory, so the old release
+ * can be started on it again. A member that does not respond counts as stopped: if it returns, its greeting is refused.
+ */
+import type { SecureContext } from "node:tls";
+import { dial } from "@kvorum/client/internal";
+import { copyOf, FRAME_HEADER_BYTES, oldMembersIn, PROTOCOL_VERSION, tooOld, type Primitives } from "@kvorum/core";
+import { parseAddress, type Address } from "../config/address.js";
+import { ConfigError } from "../config/config-error.js";
+import { frameIn, headerOf, HELLO, type FrameHeader } from "../network/tcp/any-protocol.js";
+import type { Certificates } from "../network/tls/certificates.js";
+
+const ANSWER_MS = 2_000;
+/** Old nodes read a greeting in this protocol version, and name their cluster in the response. */
+const COMMON_PROTOCOL = 2;
+
+export interface Probing {
+  readonly primitives: Primitives;
+  readonly certificates: Certificates | undefined;
+  readonly seeds: readonly string[];
+}
+
+/** For an empty folder. Rejects with a {@link ConfigError}. */
+export async function refuseOldSeeds(probing: Probing): Promise<void> {
+  await refuseRunning(probing, probing.seeds, undefined);
+}
+
+/** For a folder that was used before, with the facts `meta`. Rejects with a {@link ConfigError}. */
+export async function refuseOldMembers(
+  probing: Probing,
+  meta: ReadonlyMap<string, Uint8Array | undefined>,
+): Promise<void> {
+  const { primitives, seeds } = probing;
+  const cluster = copyOf(primitives, meta.get("identity"))?.cluster;
+  if (cluster === undefined) return await refuseOldSeeds(probing);
+  const addresses = oldMembersIn(primitives, meta).map(({ address }) => address);
+  // The members may have other addresses by now.
+  if (addresses.length > 0) await refuseRunning(probing, [...addresses, ...seeds], cluster);
+}
+
+async function refuseRunning(
+  probing: Probing,
+  addresses: readonly string[],
+  cluster: string | undefined,
+): Promise<void> {
+  const asked = [...new Set(addresses)];
+  const areOld = await Promise.all(asked.map((address) => runsOldRelease(probing, address, cluster)));
+  const old = asked.filter((_, at) => areOld[at]);
+  if (old.length === 0) return;
+  const refusal = tooOld("member", `the members at ${old.join(", ")}`);
+  throw new ConfigError(`${refusal}. The data directory is unchanged, so the old release can start again`);
+}
+
+/** A node is too old if it refuses a greeting because of the protocol version in which this release sends it. */
+async function runsOldRelease(probing: Probing, address: string, cluster: string | undefined): Promise<boolean> {
+  const target = parseAddress(address);
+  if (target === undefined || target.port === 0) return false;
+  const tls = probing.certificates;
+  const contexts = tls === undefined ? [undefined] : tls.isOptional ? [tls.context, undefined] : [tls.context];
+  for (const context of contexts) {
+    const answer = await greet(probing, target, context, COMMON_PROTOCOL);
+    if (answer === "cut off") continue;
+    if (answer === "silent" || answer.protocol >= PROTOCOL_VERSION) return false;
+    // The address may belong to another cluster by now.
+    if (cluster !== undefined && BigInt(`0x${cluster}`) !== answer.clusterId) return false;
+    if (answer.protocol < COMMON_PROTOCOL) return true;
+    // A node of any release refuses greetings while it starts or stops.
+    if (answer.kind !== HELLO) return false;
+    // Of an older node's refusals, only that of a protocol version has this version in its header.
+    const second = await greet(probing, target, context, PROTOCOL_VERSION);
+    return typeof second === "object" && second.kind !== HELLO && second.protocol === PROTOCOL_VERSION;
+  }
+  return false;
+}
+
+type Answer = FrameHeader | "cut off" | "silent";
+
+/** Greets as a joiner, which needs no token, and reads the header of the answer. It does not ask to join. */
+function greet(
+  { primitives }: Probing,
+  target: Address,
+  context: SecureContext | undefined,
+  protocol: number,
+): Promise<Answer> {
+  const hello = { kind: "hello", role: "joiner", name: "kvorum-release-probe", instance: 0, process: 0 } as const;
+  return new Promise((resolve) => {
+    const socket = dial(target, context);
+    const end = (answer: Answer): void => {
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(answer);
+    };
+    const timer = setTimeout(() => end("silent"), ANSWER_MS);
+    let isConnected = false;
+    let received = Buffer.alloc(0);
+    socket.once("connect", () => (isConnected = true));
+    socket.on("error", () => {}).once("close", () => end(isConnected ? "cut off" : "silent"));
+    socket.on("data", (bytes: Buffer) => {
+      received = Buffer.concat([received, bytes]);
+      if (received.length >= FRAME_HEADER_BYTES) end(headerOf(received) ?? "silent");
+    });
+    socket.write(frameIn(protocol, primitives.text, hello));
+  });
+}
