@@ -219,7 +219,7 @@ describe("on the peer port", () => {
     const REFUSED = 2;
     const FAILED = 13;
     const RING_TABLE = 26;
-    // All kinds that docs/formats/frame.md has, and some that do not exist.
+    // All kinds that design/formats/frame.md has, and some that do not exist.
     const kinds = Array.from({ length: 120 }, (_, at) => at + 2);
     await cluster().certify("node", "x");
     await cluster().certify("client", "nobody");

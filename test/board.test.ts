@@ -253,7 +253,7 @@ it("I1653: an issue whose save is in doubt asks its user, and holds up no other"
   await goOffline(ada);
   await issue(ada, "images").getByTitle("Vote").click();
   await asksBeforeLeaving(ada).toBe(false);
-  // As after a full disk: the device cannot vouch that the vote was never sent (docs/formats/offline.md).
+  // As after a full disk: the device cannot vouch that the vote was never sent (design/formats/offline.md).
   await ada.evaluate(async () => {
     const opening = indexedDB.open("board/Ada");
     await new Promise((resolve) => opening.addEventListener("success", resolve));

@@ -66,7 +66,7 @@ const circles = [
 const documents: Readonly<Record<string, string>> = {
   "SECURITY.md": "| an attack | its result | `packages/core/test/gone.test.ts`: holds |\n",
   "SPEC.md": "A promise that rests on I8.\n",
-  "docs/invariants.md": `- **I1** A. \`core/src/base/a.ts\`
+  "design/invariants.md": `- **I1** A. \`core/src/base/a.ts\`
 - **I4, I1** B, unlike I9. \`core/src/base/a.ts\`, \`core/src/base/gone.ts\`
 - **I2** C holds for \`core/src/base/a.ts\`, by hope.
 `,
@@ -78,13 +78,13 @@ const documents: Readonly<Record<string, string>> = {
 \`\`\`
 [a](#the---tls-flag), [b](#twice-1), [c](#comment), [d](../SPEC.md#gone). See (I4) and decision 7.
 `,
-  "docs/decisions/README.md": "- [1. Do it](0001-first.md) (also 7, 1)\n",
-  "docs/assertions.md": `| where | what must be true | watches |
+  "design/decisions/README.md": "- [1. Do it](0001-first.md) (also 7, 1)\n",
+  "design/assertions.md": `| where | what must be true | watches |
 | \`core/src/quorum\` | two is one | I1 |
 `,
   [`${core}/quorum/asserting.ts`]: `// See (I3), invariant I7, decision 4 and known disaster 5.\nassert(false, "one is two");\n`,
-  "docs/decisions/0001-first.md": "# 1. Do it\n\n## Decision\n| a | b |\n|---|---|\n| 1 | 2 | 3 |\n",
-  "docs/decisions/0001-second.md": "# 2. Do something else\n\n[There](nowhere.md)\n",
+  "design/decisions/0001-first.md": "# 1. Do it\n\n## Decision\n| a | b |\n|---|---|\n| 1 | 2 | 3 |\n",
+  "design/decisions/0001-second.md": "# 2. Do something else\n\n[There](nowhere.md)\n",
   "test/upgrade/versions.json": JSON.stringify([{ version: "0.1.0", release: "b8fd16d" }, { version: "0.2.0" }]),
   "README.md": "It was slow in 0.1.0.\n",
   "docs/guide/old.md": "Version 0.1 lacks it.\nA 0.1 client fails.\nSo does b8fd16d.\n",

@@ -29,7 +29,7 @@ export const markdown: MarkdownOptions = {
   // It takes braces at the end of a line for attributes, and hides them.
   attrs: { disable: true },
   languageAlias: { cjs: "js" },
-  // The dumps of bytes in docs/formats have no colours.
+  // The dumps of bytes in design/formats have no colours.
   languages: [{ name: "hex", scopeName: "text.hex", patterns: [], repository: { $self: {}, $base: {} } }],
   config: (md) => void md.use(linkToAddresses).use(keepBraces),
 };

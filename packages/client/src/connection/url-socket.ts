@@ -1,4 +1,4 @@
-/** The byte stream of a connection, carried by the binary messages of a WebSocket (docs/formats/frame.md). */
+/** The byte stream of a connection, carried by the binary messages of a WebSocket (design/formats/frame.md). */
 import type { FrameSocket, SocketError } from "../base/platform/frame-socket.js";
 import type { StandardWebSocket } from "../base/platform/types.js";
 

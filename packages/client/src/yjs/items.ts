@@ -1,4 +1,4 @@
-/** Converts Yjs updates to the items of a collection, and back (docs/formats/yjs.md). */
+/** Converts Yjs updates to the items of a collection, and back (design/formats/yjs.md). */
 import { randomUUID } from "#platform";
 import { includes, spansOf, type Spans } from "./spans.js";
 import { deletedBy, merged, summaryOf } from "./updates.js";

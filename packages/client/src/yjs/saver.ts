@@ -1,6 +1,6 @@
 /**
  * Saves the changes of a Y.Doc, and tracks whether a new reader would get everything that the document has
- * (docs/decisions/0101-yjs-deletes.md).
+ * (design/decisions/0101-yjs-deletes.md).
  *
  * An acknowledged put does not prove that. A Yjs update is readable only together with the earlier ones, which a delete
  * or a restore may have removed. So a write counts as *confirmed* only when the watch or a read has returned it. If the

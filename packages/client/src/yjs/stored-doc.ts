@@ -1,4 +1,4 @@
-/** Reads, writes and compacts the collection that holds one Yjs document (docs/decisions/0095-yjs.md). */
+/** Reads, writes and compacts the collection that holds one Yjs document (design/decisions/0095-yjs.md). */
 // The client is imported by its package name, so that errors are instances of the classes that the program itself
 // imports.
 import { KvorumError, ValidationError, type Collection, type Kvorum, type PutOptions } from "@kvorum/client";

@@ -1,4 +1,4 @@
-/** Devices keep these bytes through upgrades (docs/formats/offline.md). If they change, raise the format, and keep reading these. */
+/** Devices keep these bytes through upgrades (design/formats/offline.md). If they change, raise the format, and keep reading these. */
 import { expect, test } from "vitest";
 import { createPrimitives } from "../../src/base/primitives.js";
 import { keyOf, Records } from "../../src/editing/offline/records.js";

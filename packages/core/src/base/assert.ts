@@ -1,6 +1,6 @@
 /**
  * Assertions, which are active in production: what must hold before and after a step, and what must never happen
- * (decision 35). docs/assertions.md lists those of the riskiest code, each with the invariant that it watches.
+ * (decision 35). design/assertions.md lists those of the riskiest code, each with the invariant that it watches.
  */
 
 /** An assertion failed. This is always a bug in Kvorum: invalid input is refused before it can reach an assertion. */

@@ -1,7 +1,7 @@
 /**
  * A register's receipts store the results of its most recent operations, so that a retry gets the same response. They
  * are part of the state, and so are committed together with the value. Every write copies them, so they stay encoded
- * (docs/formats/register.md), the oldest first.
+ * (design/formats/register.md), the oldest first.
  */
 import { CopyPool, high32, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";

@@ -1,4 +1,4 @@
-/** The replicated state of a key in a consistent bucket, and its bytes (docs/formats/register.md). */
+/** The replicated state of a key in a consistent bucket, and its bytes (design/formats/register.md). */
 import { compareBytes, MalformedError, Reader, type TextCodec, type Writer } from "../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
 import { limits } from "../base/limits.js";

@@ -1,4 +1,4 @@
-/** The messages between two linked sites. Both ends send and receive in the same way (docs/formats/link.md). */
+/** The messages between two linked sites. Both ends send and receive in the same way (design/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import {
   blob,

@@ -1,6 +1,6 @@
 /**
  * The part of the sorted index called `due`. For each bucket, it lists when values expire and when deleted or expired
- * records may be garbage collected (docs/formats/order.md).
+ * records may be garbage collected (design/formats/order.md).
  */
 import { u32At } from "../base/bytes.js";
 import { slashOf, type KeyId } from "../base/key-id.js";

@@ -1,6 +1,6 @@
 /**
  * The part of the sorted index called `feed`. For each bucket that a link or a subscription follows, it lists the records in
- * the order of their last change (docs/formats/order.md).
+ * the order of their last change (design/formats/order.md).
  */
 import { high32, low32, u32At, u64At } from "../base/bytes.js";
 import { slashOf } from "../base/key-id.js";

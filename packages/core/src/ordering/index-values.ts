@@ -1,5 +1,5 @@
 /**
- * JSON values as parts of an index key (docs/formats/order.md). The parts' UTF-8 bytes are in the order of the values:
+ * JSON values as parts of an index key (design/formats/order.md). The parts' UTF-8 bytes are in the order of the values:
  * null, false, true, numbers, strings. The first character of a part names the value's type.
  */
 import { jsonProblem } from "../base/json-text.js";

@@ -1,6 +1,6 @@
 /**
  * The part of the sorted index called `open`. It lists, by id, the keys with several versions, and the registers that
- * have an unfinished transaction's intent or unpublished stream changes (docs/formats/order.md).
+ * have an unfinished transaction's intent or unpublished stream changes (design/formats/order.md).
  */
 import { Reader, Writer } from "../base/bytes.js";
 import type { KeyId } from "../base/key-id.js";

@@ -1,6 +1,6 @@
 /**
  * The sorted index is divided into *spaces* for different purposes. An entry's first byte says which space it belongs
- * to. Their layouts are in docs/formats/order.md.
+ * to. Their layouts are in design/formats/order.md.
  */
 import { equalBytes } from "../base/bytes.js";
 import { keyStartOf, slashOf } from "../base/key-id.js";

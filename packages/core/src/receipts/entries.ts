@@ -1,6 +1,6 @@
 /**
  * Encodes and searches the entries of the journal. Each is a key's hash and a receipt, whose first bytes are the ID of
- * its write (docs/formats/journal.md).
+ * its write (design/formats/journal.md).
  */
 import { low32, MalformedError, Reader, u32At, u64At, uvarintBytes, type Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";

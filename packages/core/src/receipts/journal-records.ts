@@ -1,6 +1,6 @@
 /**
  * Reads and writes the journal's records. They are ordinary records of the storage engine, in an extra partition that
- * is not part of the ring (docs/formats/journal.md).
+ * is not part of the ring (design/formats/journal.md).
  */
 import { CopyPool, joined, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";

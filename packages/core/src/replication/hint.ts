@@ -1,7 +1,7 @@
 /**
  * A hint says that this node must hand a key's state over to an owner that missed it (Dynamo §4.6; known disasters 18,
  * 19). It names the key, the owner's instance, and the state at the time of the last write; the state itself is stored
- * as an ordinary record. Layout in docs/formats/hint.md.
+ * as an ordinary record. Layout in design/formats/hint.md.
  */
 import { high32, low32, MalformedError, Reader } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";

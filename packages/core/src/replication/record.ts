@@ -4,7 +4,7 @@
  *
  * The digest is a hash of the state's bytes, seeded with the key's hash. So it is equal on all replicas that hold the
  * same state, and does not match if the record was stored under another key. A second hash, the *seal*, is a checksum
- * of the header. The layout is in docs/formats/record.md.
+ * of the header. The layout is in design/formats/record.md.
  */
 import { low32, u32At, u64At } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";

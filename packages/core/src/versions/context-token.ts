@@ -1,7 +1,7 @@
 /**
  * The causal context in the form that clients receive: an opaque, versioned token. It is *sealed*, that is, signed
  * together with its key by a secret of the cluster, so that a modified token, or one of another key, is refused (I11,
- * known disaster 8; docs/formats/key-state.md).
+ * known disaster 8; design/formats/key-state.md).
  */
 import { MalformedError, Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";

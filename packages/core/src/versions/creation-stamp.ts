@@ -4,7 +4,7 @@
  *
  * Concurrent edits of a JSON value share their latest expiry, except for an edit that had expired before the others'
  * value was created (shared-expiry.ts). So a read of a state with expired siblings needs this time. To keep that fast,
- * only the first bytes of the record are parsed (docs/formats/changes.md).
+ * only the first bytes of the record are parsed (design/formats/changes.md).
  */
 import { MalformedError, Reader } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";

@@ -1,7 +1,7 @@
 /**
  * A special context for a document write that builds on the same client's previous write, whose response has not
  * arrived yet. It names that write in place of the context that the response would bring. A client sends it when its
- * web page is about to close, and it cannot wait (I1491; docs/formats/key-state.md). Earlier releases refuse it as a
+ * web page is about to close, and it cannot wait (I1491; design/formats/key-state.md). Earlier releases refuse it as a
  * bad context.
  */
 import { OPERATION_ID_BYTES } from "./operation.js";

@@ -1,7 +1,7 @@
 /**
  * Encodes *past operations*: the deduplication records of writes whose versions were replaced. The replacing version
  * carries each in a few dozen bytes, so that a retry of such a write is still recognized. They are stored as bytes, and
- * decoded only on demand (docs/formats/key-state.md).
+ * decoded only on demand (design/formats/key-state.md).
  */
 import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { readStamp, type Stamp } from "../base/hlc.js";

@@ -1,4 +1,4 @@
-/** Encodes the state of a key. Equal states give equal bytes on every node (I12; docs/formats/key-state.md has an example). */
+/** Encodes the state of a key. Equal states give equal bytes on every node (I12; design/formats/key-state.md has an example). */
 import { MalformedError } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { readStamp } from "../base/hlc.js";

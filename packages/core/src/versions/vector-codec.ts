@@ -1,4 +1,4 @@
-/** Encodes version vectors, grouped by instance. Equal vectors give equal bytes (docs/formats/key-state.md). */
+/** Encodes version vectors, grouped by instance. Equal vectors give equal bytes (design/formats/key-state.md). */
 import { MalformedError, uvarintBytes } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";

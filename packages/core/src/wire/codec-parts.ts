@@ -1,4 +1,4 @@
-/** Encodings shared by several messages: enumerations, flags, quorums and lists. docs/formats/frame.md describes them. */
+/** Encodings shared by several messages: enumerations, flags, quorums and lists. design/formats/frame.md describes them. */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { QuorumArg } from "../base/quorum-arg.js";

@@ -1,5 +1,5 @@
 /**
- * The frames of the peer protocol: a fixed header, then one encoded message. Layout in docs/formats/frame.md.
+ * The frames of the peer protocol: a fixed header, then one encoded message. Layout in design/formats/frame.md.
  *
  * The header contains the cluster's id, so that clusters never mix; the request id, which pairs a reply with its
  * request; and the time left for the request, so that no node works on requests that have expired.

@@ -1,6 +1,6 @@
 /**
  * The set of message kinds that a program knows. It encodes and decodes them by their descriptors, and tells which of
- * them each side of a connection may send. docs/formats/frame.md describes the layouts.
+ * them each side of a connection may send. design/formats/frame.md describes the layouts.
  */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";

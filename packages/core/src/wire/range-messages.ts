@@ -107,7 +107,7 @@ export function keysToFind({ key }: { readonly key?: string | undefined }): Keys
 
 /**
  * A request for the first `limit` entries of the sorted index from position `from` (included) to `to` (excluded), or
- * for the last ones if `reverse` is set (docs/formats/range.md).
+ * for the last ones if `reverse` is set (design/formats/range.md).
  */
 interface Asked {
   readonly from: Uint8Array;

@@ -20,7 +20,7 @@ export const streamMessages = declared({
        */
       floor: uvarint,
       /**
-       * The changes to append, encoded as in a page of the shard (docs/formats/stream.md). If there are none, the
+       * The changes to append, encoded as in a page of the shard (design/formats/stream.md). If there are none, the
        * sender only asks for the shard's length.
        */
       entries: blob,

@@ -1,4 +1,4 @@
-/** Encodes the trace of a request, which is part of the response if the client asked for it (docs/formats/frame.md). */
+/** Encodes the trace of a request, which is part of the response if the client asked for it (design/formats/frame.md). */
 import type { Reader, Writer } from "../base/bytes.js";
 import { tracedAnswers, tracedQuestions, type Trace, type TracedCall } from "../base/trace.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";

@@ -1,4 +1,4 @@
-/** A register's bytes, as docs/formats/register.md has them. */
+/** A register's bytes, as design/formats/register.md has them. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { MalformedError, Writer } from "../../src/base/bytes.js";
@@ -7,7 +7,7 @@ import { encodeRegister, receiveRegister, valueIn } from "../../src/consensus/re
 import { testPrimitives } from "../primitives.js";
 
 const { text } = testPrimitives;
-const page = readFileSync(new URL("../../../../docs/formats/register.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../design/formats/register.md", import.meta.url), "utf8");
 const hex = /```\n([0-9a-f\s]+)```/.exec(page)?.[1] ?? "";
 const example = Uint8Array.from(hex.match(/\w\w/g) ?? [], (byte) => Number.parseInt(byte, 16));
 

@@ -62,7 +62,7 @@ test("a string that is cut compares with each string of a query as the whole one
   );
 });
 
-test("the stored parts are those of docs/formats/order.md", () => {
+test("the stored parts are those of design/formats/order.md", () => {
   const values = [undefined, null, {}, [1], false, true, -Infinity, -1, -0, 0, 10, "", "a"];
   expect(values.map(partOfValue).join(" ")).toBe(
     "0 0 0 0 10 11 2000fffffffffffff 2400fffffffffffff 28000000000000000 28000000000000000 2c024000000000000 3 3a",

@@ -38,7 +38,7 @@ const states = fc.tuple(stepsArbitrary(16, 3), fc.nat()).map(([steps, pick]) => 
   return seen[pick % seen.length] as KeyState;
 });
 
-/** The example in docs/formats/key-state.md. */
+/** The example in design/formats/key-state.md. */
 function workedExample(): KeyState {
   const request = {
     mode: "siblings",
@@ -74,15 +74,15 @@ function workedExample(): KeyState {
 }
 
 describe("the encoding of a state", () => {
-  it("matches the example in docs/formats/key-state.md", () => {
-    const page = readFileSync(new URL("../../../../docs/formats/key-state.md", import.meta.url), "utf8");
+  it("matches the example in design/formats/key-state.md", () => {
+    const page = readFileSync(new URL("../../../../design/formats/key-state.md", import.meta.url), "utf8");
     const block = /```hex\n([^`]*)```/.exec(page)?.[1] ?? "";
     const written = block.replaceAll(/\|.*$/gm, "").replaceAll(/\s/g, "");
     expect(canon(workedExample())).toBe(written);
   });
 
   it("starts as that page says for a value that expires", () => {
-    const page = readFileSync(new URL("../../../../docs/formats/key-state.md", import.meta.url), "utf8");
+    const page = readFileSync(new URL("../../../../design/formats/key-state.md", import.meta.url), "utf8");
     const block = [...page.matchAll(/```hex\n([^`]*)```/g)][1]?.[1] ?? "";
     const written = block.replaceAll(/\|.*$/gm, "").replaceAll(/\s/g, "");
     const a = new Replica(0x2a);
@@ -92,7 +92,7 @@ describe("the encoding of a state", () => {
   });
 
   it("ends as that page says for a touch with a change record", () => {
-    const page = readFileSync(new URL("../../../../docs/formats/key-state.md", import.meta.url), "utf8");
+    const page = readFileSync(new URL("../../../../design/formats/key-state.md", import.meta.url), "utf8");
     const block = [...page.matchAll(/```hex\n([^`]*)```/g)][2]?.[1] ?? "";
     const a = new Replica(0x2a);
     a.put({ value: "tea", stampedAt: stampAt(1_800_000_000_000) });

@@ -1,4 +1,4 @@
-/** Failures that other stores have met; numbers refer to docs/known-disasters.md. */
+/** Failures that other stores have met; numbers refer to design/known-disasters.md. */
 import { describe, expect, it } from "vitest";
 import { InvariantError } from "../../src/base/assert.js";
 import { formatDot } from "../../src/versions/actor.js";

@@ -1,5 +1,5 @@
 /**
- * docs/formats/frame.md matches the code: its example is what the code encodes, and its table lists every message with
+ * design/formats/frame.md matches the code: its example is what the code encodes, and its table lists every message with
  * its number.
  */
 import { readFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { testPrimitives } from "../primitives.js";
 import { messagesByKind } from "./arbitrary/messages.js";
 
 const { text } = testPrimitives;
-const page = readFileSync(new URL("../../../../docs/formats/frame.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../design/formats/frame.md", import.meta.url), "utf8");
 
 const example: readonly Frame[] = [
   {

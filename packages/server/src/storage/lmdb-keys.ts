@@ -1,6 +1,6 @@
 /**
  * The keys under which records and facts are stored in LMDB. Their byte order is the order that the storage port
- * promises. See docs/formats/data-folder.md.
+ * promises. See design/formats/data-folder.md.
  */
 import { createHash } from "node:crypto";
 import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";

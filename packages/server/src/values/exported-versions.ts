@@ -5,7 +5,7 @@ import { asBuffer, valueDocument, type ValueDocument } from "./value-document.js
 export interface ExportedVersion extends ValueDocument {
   readonly contentType: string;
   readonly expires?: number | undefined;
-  /** In base64 (docs/formats/history.md). */
+  /** In base64 (design/formats/history.md). */
   readonly history?: string | undefined;
 }
 

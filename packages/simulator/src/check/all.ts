@@ -1,4 +1,4 @@
-/** All checkers. To add one: write a file beside this one, name it here, and describe its invariant in docs/invariants.md and in the README's table. */
+/** All checkers. To add one: write a file beside this one, name it here, and describe its invariant in design/invariants.md and in the README's table. */
 import { acknowledgements } from "./acknowledgements.js";
 import { agreement } from "./agreement.js";
 import { assignments } from "./assignments.js";

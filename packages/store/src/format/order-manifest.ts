@@ -1,6 +1,6 @@
 /**
  * The manifest of the sorted index. It lists the index's *runs* (immutable sorted files), and says up to which position
- * they contain the changes in the log (docs/formats/order.md).
+ * they contain the changes in the log (design/formats/order.md).
  */
 import { noText, Reader, u64At, Writer } from "@kvorum/core";
 import type { Hash64 } from "./hash.js";

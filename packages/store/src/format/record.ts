@@ -1,5 +1,5 @@
 /**
- * A record of the log: a head of 64 bytes, the key, the value, and zeros up to a multiple of 16 (docs/formats/log.md). The head's checksum covers the
+ * A record of the log: a head of 64 bytes, the key, the value, and zeros up to a multiple of 16 (design/formats/log.md). The head's checksum covers the
  * key and the record's position, so that a misplaced record is detected. The value has its own checksum: when only the value is damaged, the key is
  * still known.
  */

@@ -1,6 +1,6 @@
 /**
  * A block of a *run*, one of the immutable files of the sorted index. It has sorted entries with prefix compression:
- * each omits the bytes that it shares with the previous entry (docs/formats/order.md). A run is a tree of such blocks.
+ * each omits the bytes that it shares with the previous entry (design/formats/order.md). A run is a tree of such blocks.
  * In an inner block, each entry is the last entry of a child block, and is followed by that child's position in the
  * file.
  */

@@ -1,5 +1,5 @@
 /**
- * The format of the keys and values in an offline store (docs/formats/offline.md). Later releases must be able to read
+ * The format of the keys and values in an offline store (design/formats/offline.md). Later releases must be able to read
  * what this one writes.
  */
 import { parseJson, printJson, Reader, Writer, type Json, type Primitives } from "@kvorum/core/client";

@@ -1,7 +1,7 @@
 /**
  * A register's outbox holds the changes of its value that may not have been published to its change stream yet. The
  * outbox is part of the register's state, so a change and its stream record are committed together (I477).
- * docs/formats/stream.md has the bytes.
+ * design/formats/stream.md has the bytes.
  */
 import type { Reader, Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";

@@ -1,6 +1,6 @@
 /**
  * An *intent* is a transaction's lock on one key. It is stored next to the key's value, and holds the change that the
- * key gets if the transaction commits (docs/formats/transaction.md).
+ * key gets if the transaction commits (design/formats/transaction.md).
  */
 import { equalBytes, MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";

@@ -1,6 +1,6 @@
 /**
  * A transaction's record is the register that holds its outcome (two-phase commit, with the decision in Paxos: Gray and
- * Lamport, 2006). Its bytes are in docs/formats/transaction.md.
+ * Lamport, 2006). Its bytes are in design/formats/transaction.md.
  *
  *   none ──► pending ──► committed   every condition held, and every key has an intent
  *              ▲  ├────► refused     a condition failed

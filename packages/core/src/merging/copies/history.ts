@@ -1,6 +1,6 @@
 /**
  * An exported version's *history* is what a merge needs besides the value: its vector clock and its change record
- * (docs/formats/history.md). Both are *renamed*: their real actors are replaced by made-up ones, so that they can be
+ * (design/formats/history.md). Both are *renamed*: their real actors are replaced by made-up ones, so that they can be
  * imported into any key without reusing real dots. For two siblings, an export has:
  *
  *     value 1   format, family, renamed clock 1, renamed record 1, hash of all this and value 1

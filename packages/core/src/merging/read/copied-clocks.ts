@@ -1,6 +1,6 @@
 /**
  * An import or an undo writes *copies* of versions, and gives the writes in their history new, made-up dots
- * (docs/formats/history.md). These functions handle the clocks of such copies in a merge.
+ * (design/formats/history.md). These functions handle the clocks of such copies in a merge.
  */
 import { COPIED_INSTANCE } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";

@@ -1,5 +1,5 @@
 /**
- * The annex is the part of a change record that releases before 0.4 skip (docs/formats/changes.md). It has the names of
+ * The annex is the part of a change record that releases before 0.4 skip (design/formats/changes.md). It has the names of
  * the entries' writers, and the provenance of lists and texts. A write by such a release drops the whole annex, so an
  * annex can be missing, but never out of date.
  */

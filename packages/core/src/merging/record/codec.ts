@@ -1,4 +1,4 @@
-/** The bytes of a change record (docs/formats/changes.md). */
+/** The bytes of a change record (design/formats/changes.md). */
 import { CopyPool, MalformedError, Reader, Writer, u32At, type TextCodec } from "../../base/bytes.js";
 import type { MergeVersion } from "../types.js";
 import { annexBytes, attachProvenances, encodeAnnex, type WriterSpan } from "./annex.js";

@@ -1,4 +1,4 @@
-/** Encodes the tree of a change record as bytes (docs/formats/changes.md). */
+/** Encodes the tree of a change record as bytes (design/formats/changes.md). */
 import type { Writer } from "../../base/bytes.js";
 import { compareActors, type Actor, type Dot } from "../../versions/actor.js";
 import { storedTotals } from "./assignments.js";

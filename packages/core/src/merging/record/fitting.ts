@@ -9,7 +9,7 @@
  *     details   about a quarter of them also keep their earlier value
  *
  * If even the outline is too large, its oldest entries are folded into their parents (forgetting.ts).
- * docs/formats/changes.md, "Size", has the exact order.
+ * design/formats/changes.md, "Size", has the exact order.
  */
 import { sharedLimits } from "../../base/limits.js";
 import { carriedBy } from "./carried.js";

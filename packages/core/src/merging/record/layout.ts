@@ -1,4 +1,4 @@
-/** The flags and numbers in the bytes of a change record (docs/formats/changes.md). */
+/** The flags and numbers in the bytes of a change record (design/formats/changes.md). */
 
 export const ENTRY = 1;
 export const EXACT = 2;

@@ -16,7 +16,7 @@
  * ```
  *
  * The entry of `/name` has the write's own dot, as an upper bound. If it had the dot A1, a version that has seen A1 and
- * lacks `/name` would seem to have removed it, and the value would be lost under both names. docs/formats/changes.md,
+ * lacks `/name` would seem to have removed it, and the value would be lost under both names. design/formats/changes.md,
  * "Derived values", has all cases.
  */
 import type { TextCodec } from "../../base/bytes.js";

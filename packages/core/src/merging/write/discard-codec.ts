@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the conflicting values that one write has discarded, which the key's history keeps
- * (docs/formats/data-folder.md).
+ * (design/formats/data-folder.md).
  */
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";

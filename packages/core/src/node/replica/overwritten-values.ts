@@ -1,6 +1,6 @@
 /**
  * Keeps the values that are overwritten in last-write-wins buckets, so that a person can view and restore them
- * (decision 56; the format is in docs/formats/data-folder.md). The node that accepted a value from a client saves a
+ * (decision 56; the format is in design/formats/data-folder.md). The node that accepted a value from a client saves a
  * copy of it in the batch that replaces the value. The copies are in an extra partition of the store, which is not part
  * of the ring.
  *

@@ -1,5 +1,5 @@
 /**
- * A watcher's position, and its encoding as the text that the client passes back (docs/formats/frame.md). Each member
+ * A watcher's position, and its encoding as the text that the client passes back (design/formats/frame.md). Each member
  * numbers its change notifications independently, so a position has one cursor for each member. Any node can continue
  * from it.
  */

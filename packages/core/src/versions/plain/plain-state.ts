@@ -4,7 +4,7 @@
  * state after a write, and to decide whether an arriving state replaces this one.
  *
  * All other states are handled by write.ts and merge.ts, the general path. Tests compare both ways (decision 36;
- * docs/formats/key-state.md has the layout).
+ * design/formats/key-state.md has the layout).
  */
 import { Writer, type CopyPool } from "../../base/bytes.js";
 import { Cursor } from "./cursor.js";

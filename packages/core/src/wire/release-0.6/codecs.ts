@@ -1,6 +1,6 @@
 /**
  * Messages in the form that nodes and clients of release 0.6 read and write. Most kinds have the same bytes as in
- * protocol 7. This folder has the rest, and nothing outside it knows how they differ (docs/formats/frame.md).
+ * protocol 7. This folder has the rest, and nothing outside it knows how they differ (design/formats/frame.md).
  *
  * That release marks each frame with the protocol version in which its kind of message last changed, 2 to 6, and some
  * of its decoders depend on that number.

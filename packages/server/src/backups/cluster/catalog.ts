@@ -1,5 +1,5 @@
 /**
- * The list of what a backup contains (docs/formats/backup.md): one JSON file for each backup, which is written last. It
+ * The list of what a backup contains (design/formats/backup.md): one JSON file for each backup, which is written last. It
  * names the files of all members as lists of pieces, most of which were stored by earlier backups.
  */
 import { createHash } from "node:crypto";

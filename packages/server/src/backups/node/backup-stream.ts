@@ -1,5 +1,5 @@
 /**
- * A backup as one stream of bytes (docs/formats/backup.md): each file with its name and size, then an end with the
+ * A backup as one stream of bytes (design/formats/backup.md): each file with its name and size, then an end with the
  * number of files and a checksum of all bytes. An incomplete stream has no such end and is refused. The bytes
  * that the reader already has are left out.
  */

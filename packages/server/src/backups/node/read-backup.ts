@@ -1,4 +1,4 @@
-/** Reads the stream of a backup (docs/formats/backup.md), and verifies that nothing is missing or changed. */
+/** Reads the stream of a backup (design/formats/backup.md), and verifies that nothing is missing or changed. */
 import { createHash } from "node:crypto";
 import {
   DIGEST_BYTES,

@@ -21,7 +21,7 @@ import { change, deleteTable, refuseFurtherTable } from "./operations/tables.js"
 
 interface ItemVersion {
   readonly item: unknown;
-  /** In base64 (docs/formats/history.md). */
+  /** In base64 (design/formats/history.md). */
   readonly history?: string | undefined;
 }
 

@@ -29,7 +29,7 @@ export function addStoreMetrics(registry: Registry, stats: () => LogStats, parti
       const { liveBytes, liveBytesByPartition: all } = stats();
       const count = partitions();
       const sumOf = (from: number, to?: number): number => all.slice(from, to).reduce((sum, bytes) => sum + bytes, 0);
-      // The history and the journal have the two numbers behind the ring's last (docs/formats/data-folder.md).
+      // The history and the journal have the two numbers behind the ring's last (design/formats/data-folder.md).
       this.set({ kind: "records" }, sumOf(0, count));
       this.set({ kind: "history" }, sumOf(count, count + 1));
       this.set({ kind: "journal" }, sumOf(count + 1));

@@ -1,6 +1,6 @@
 /**
  * Opens the folder that contains all data of a node. Only one process at a time can open it, and only if this version
- * of Kvorum can read its format (docs/formats/data-folder.md).
+ * of Kvorum can read its format (design/formats/data-folder.md).
  */
 import { readdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";

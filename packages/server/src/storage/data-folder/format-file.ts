@@ -1,4 +1,4 @@
-/** The file `FORMAT` of a data folder, which names the format of all other files. See docs/formats/data-folder.md. */
+/** The file `FORMAT` of a data folder, which names the format of all other files. See design/formats/data-folder.md. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { link, open, readFile, rm } from "node:fs/promises";

@@ -50,7 +50,7 @@ export const nodeOperations: readonly OperationDescription[] = [
       "/v1/backup",
       "getBackup",
       "Stream a snapshot of this node's data directory; kvorum backup --node turns it into a directory",
-      { description: "The snapshot (docs/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
+      { description: "The snapshot (design/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
       ...(["bad-parameter", "not-found", "not-supported", "overloaded", "storage-failed", "stopping"] as const),
     ),
     parameters: resuming,
@@ -61,7 +61,7 @@ export const nodeOperations: readonly OperationDescription[] = [
       "getChangedBackup",
       "Stream a snapshot without the bytes that the client already has; closed files never change, and open " +
         "files only grow",
-      { description: "The snapshot (docs/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
+      { description: "The snapshot (design/formats/backup.md)", content: bytesContent(BACKUP_TYPE) },
       ...([
         "bad-parameter",
         "not-found",

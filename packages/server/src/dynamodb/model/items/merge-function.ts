@@ -1,4 +1,4 @@
-/** The writes of an available table's item, as functions on its versions. docs/formats/items.md has the bytes. */
+/** The writes of an available table's item, as functions on its versions. design/formats/items.md has the bytes. */
 import { applyAnswers, asExpiring, conflictStory, countingOf, ok, racedAmong } from "@kvorum/core";
 import type {
   FunctionInput,

@@ -1,6 +1,6 @@
 /**
  * A write of an item as a function on its register. It runs in the item's queue at the proposer, so no other write can
- * come between its condition and its change. docs/formats/items.md has the bytes.
+ * come between its condition and its change. design/formats/items.md has the bytes.
  */
 import {
   fail,
