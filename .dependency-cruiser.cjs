@@ -56,12 +56,12 @@ const serverOrder = [
   "observability/",
   "network/",
   "storage/",
+  "backups/",
   "dynamodb/model/",
   "dynamodb/catalog/",
   "dynamodb/api/",
   "conflicts/",
   "api/",
-  "backups/",
   "runtime/",
   "cli/",
   "testing/",
@@ -297,10 +297,14 @@ module.exports = {
     },
     {
       name: "apis-import-no-adapters",
-      comment: "except the WebSockets of clients, which carry the frames of network/tcp",
+      comment:
+        "except the WebSockets of clients, which carry the frames of network/tcp; of backups/ they know only the port",
       severity: "error",
       from: { path: inServer([...apis, "network/http/"]), pathNot: inServer(["api/websocket/"]) },
-      to: { path: inServer(["storage/", "network/tcp/"]) },
+      to: {
+        path: inServer(["storage/", "backups/", "network/tcp/"]),
+        pathNot: inServer(["backups/node/snapshot-port\\.ts$"]),
+      },
     },
     {
       name: "dynamodb-model-is-pure",

@@ -30,7 +30,7 @@ import { readAll } from "./io.js";
 import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
 import type { SubscriptionList } from "../api/rest/subscriptions/schemas.js";
-import type { Held } from "../api/rest/backups/snapshots.js";
+import type { Held } from "../backups/node/snapshot-port.js";
 import { downloadSnapshot } from "./snapshot-download.js";
 import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type ListedItem } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, segment, type Parameters } from "./http/paths.js";

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../api/rest/backups/snapshots.js";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../api/rest/backups/headers.js";
 import { resumed } from "../backups/node/resumed.js";
 import { ConnectionError } from "./http/connection-error.js";
 import type { Download } from "./http/messages.js";

@@ -8,7 +8,7 @@ import { DISTRUSTED, everyone, refusalOf, refusalText, type Caller } from "@kvor
 import { closest } from "@kvorum/core/checks";
 import { begin } from "../../network/http/exchange.js";
 import type { CorsRules } from "../../network/http/origins.js";
-import { OFFSET_HEADER, SNAPSHOT_HEADER } from "./backups/snapshots.js";
+import { OFFSET_HEADER, SNAPSHOT_HEADER } from "./backups/headers.js";
 import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
 import { Exchange, type RestContext } from "./exchange.js";

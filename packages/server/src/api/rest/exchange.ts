@@ -24,7 +24,7 @@ import type { OwnResources } from "../../observability/memory-report.js";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Catalog } from "../../dynamodb/catalog/catalog.js";
 import type { Stated } from "../../dynamodb/catalog/unprovided.js";
-import type { Snapshots } from "./backups/snapshots.js";
+import type { Snapshots } from "../../backups/node/snapshot-port.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
 import { parseTarget } from "./target.js";
 import type { TableDefinition } from "../../dynamodb/model/tables/definition.js";

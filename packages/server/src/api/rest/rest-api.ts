@@ -39,7 +39,7 @@ import { Router, type Route } from "./routes.js";
 import { parseTarget, type Target } from "./target.js";
 import { tableRoutes } from "./tables/routes.js";
 import { tokenRoutes } from "./tokens/routes.js";
-import type { Snapshots } from "./backups/snapshots.js";
+import type { Snapshots } from "../../backups/node/snapshot-port.js";
 import { transactionRoutes } from "./transactions/routes.js";
 import { trafficRoutes } from "./traffic/routes.js";
 import { subscriptionRoutes } from "./subscriptions/routes.js";

@@ -1,5 +1,5 @@
 /** What a backup need not fetch again: the pieces of each member's newest backup that are still in the place. */
-import type { Held } from "../../api/rest/backups/snapshots.js";
+import type { Held } from "../node/snapshot-port.js";
 import { BrokenBackupError, type StreamedFile } from "../node/read-backup.js";
 import type { Piece, StoredFile } from "./catalog.js";
 import { piecesToKeep } from "./pieces.js";

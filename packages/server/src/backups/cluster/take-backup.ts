@@ -6,7 +6,7 @@ import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { limits, type CutView } from "@kvorum/core";
 import { UnwritableError } from "../../storage/data-folder/unwritable.js";
-import type { Held } from "../../api/rest/backups/snapshots.js";
+import type { Held } from "../node/snapshot-port.js";
 import { version } from "../../base/version.js";
 import { readBackup } from "../node/read-backup.js";
 import { encrypted } from "./age/age-file.js";

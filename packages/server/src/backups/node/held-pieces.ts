@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import type { HeldPiece } from "../../api/rest/backups/snapshots.js";
+import type { HeldPiece } from "./snapshot-port.js";
 import { READ_BYTES, type BackupFile } from "./backup-stream.js";
 
 /** Enough for the open segments of some dozens of destinations. */

@@ -11,7 +11,7 @@ import type { LogSnapshot } from "@kvorum/store";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
 import { keepOwner } from "../../storage/data-folder/owner.js";
 import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
-import type { Held, Resuming, Snapshot, Snapshots } from "../../api/rest/backups/snapshots.js";
+import type { Held, Resuming, Snapshot, Snapshots } from "./snapshot-port.js";
 import { backupFolder } from "./backup-folder.js";
 import {
   backupStream,

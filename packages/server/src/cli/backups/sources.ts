@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";
-import type { Held } from "../../api/rest/backups/snapshots.js";
+import type { Held } from "../../backups/node/snapshot-port.js";
 import { partitionGroups } from "../../backups/cluster/coverage.js";
 import type { BackupOptions, BackupSource } from "../../backups/cluster/take-backup.js";
 import { KvorumApi } from "../api.js";

@@ -1,6 +1,6 @@
 /** A place and members in memory, for tests of backups that need many runs. */
 import { createHash } from "node:crypto";
-import type { Held } from "../../../src/api/rest/backups/snapshots.js";
+import type { Held } from "../../../src/backups/node/snapshot-port.js";
 import { fileHead, MAGIC, marks, STREAM_VERSION } from "../../../src/backups/node/backup-stream.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
 import type { BackupStore, ListedFile } from "../../../src/backups/cluster/store.js";

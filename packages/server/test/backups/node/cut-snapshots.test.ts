@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { encodeIdentity } from "../../../../core/src/node/api/identity.js";
 import { count } from "../../../../core/test/counts.js";
 import { openDataFolder } from "../../../src/storage/data-folder/data-folder.js";
-import type { Snapshot } from "../../../src/api/rest/backups/snapshots.js";
+import type { Snapshot } from "../../../src/backups/node/snapshot-port.js";
 import { openLogStorage } from "../../../src/storage/open-log-storage.js";
 import { checkFolder } from "../../../src/storage/offline/check-folder.js";
 import { createPrimitives } from "../../../src/storage/offline/log-folder.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { open } from "kvorum";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { Snapshot } from "../../../src/api/rest/backups/snapshots.js";
+import type { Snapshot } from "../../../src/backups/node/snapshot-port.js";
 import { NodeDisk } from "../../../src/storage/node-disk.js";
 import { filesOf } from "../../../src/backups/cluster/catalog.js";
 import { FolderStore } from "../../../src/backups/cluster/folder-store.js";

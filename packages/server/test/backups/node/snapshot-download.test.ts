@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import { HttpClient } from "../../../src/cli/http/http-client.js";
-import type { Snapshot } from "../../../src/api/rest/backups/snapshots.js";
+import type { Snapshot } from "../../../src/backups/node/snapshot-port.js";
 import { open } from "../../../src/runtime/open.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
 import { FolderSnapshots } from "../../../src/backups/node/snapshots.js";

@@ -10,14 +10,8 @@ import { readDocument, USUAL_EXTENT } from "../json-body.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { backupOrder } from "../openapi/schemas.js";
-import {
-  LENGTH_HEADER,
-  OFFSET_HEADER,
-  SNAPSHOT_HEADER,
-  type Held,
-  type Resuming,
-  type Snapshots,
-} from "./snapshots.js";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "./headers.js";
+import type { Held, Resuming, Snapshots } from "../../../backups/node/snapshot-port.js";
 import { parseQuery, type Target } from "../target.js";
 
 export const BACKUP_TYPE = "application/vnd.kvorum.backup";

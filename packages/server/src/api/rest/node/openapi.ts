@@ -11,7 +11,7 @@ import {
   type Response,
 } from "../openapi/responses.js";
 import type { ProblemName } from "../problem.js";
-import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/snapshots.js";
+import { OFFSET_HEADER, SNAPSHOT_HEADER } from "../backups/headers.js";
 
 const randomName = { type: "string", pattern: "^[A-Za-z0-9_-]{16,64}$" } as const;
 const resuming: readonly parameters.Parameter[] = [

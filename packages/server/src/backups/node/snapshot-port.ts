@@ -1,13 +1,6 @@
 /** The interface through which the HTTP server takes snapshots of the node's data folder. */
 import type { Readable } from "node:stream";
 
-/** In a request: the name that the reader gives the snapshot, so that it can ask for the rest of it. */
-export const SNAPSHOT_HEADER = "Kvorum-Snapshot";
-/** In a request: how many bytes of the named snapshot the reader has. */
-export const OFFSET_HEADER = "Kvorum-Offset";
-/** In the answer for a named snapshot: its whole length. Unlike `Content-Length`, proxies leave it as it is. */
-export const LENGTH_HEADER = "Kvorum-Length";
-
 export interface Resuming {
   readonly name: string;
   readonly offset: number;
