@@ -80,21 +80,14 @@ it("each link leads to a file and a heading that exist, and nothing is loaded fr
 it("the navigation has the manual's parts in their order, and every page of the repository", async () => {
   const [navigation = ""] = /<header class="VPNav".*?<\/aside>/s.exec(pages.get("/index.html") ?? "") ?? [];
   const parts = [...navigation.matchAll(/<h2 class="text"[^>]*>(.*?)</g)].map(([, text]) => text);
-  expect(parts).toEqual([
-    "Your first application",
-    "As your application grows",
-    "The Dynamo beneath",
-    "Operate a cluster",
-    "Reference",
-    "Design and internals",
-  ]);
+  expect(parts).toEqual(["Learn", "Build", "Operate", "Reference", "Design", "Work on Kvorum"]);
   const listed = new Set(targetsIn("/", navigation).map(({ file }) => file));
   const { stdout } = await run("git", ["ls-files", "*.md", ":!site"], { cwd: root });
   const unlisted = stdout
     .trim()
     .split("\n")
     .filter((page) => !listed.has(`/${page.replace("README.md", "index.md").replace(/md$/, "html")}`));
-  expect(unlisted, "add these to docs/README.md").toEqual([]);
+  expect(unlisted, "add these to docs/README.md or design/README.md").toEqual([]);
 });
 
 it("a reader sees all of the code, searches, follows a link into the source, and opens the playground", async () => {

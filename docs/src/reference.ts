@@ -341,7 +341,7 @@ function memorySection(): string[] {
       shares.map(([name, what]) => [name, what, ...plans.map((plan) => mib(plan.shares[name]))]),
     ),
     "The following limits are derived from the budget, also in MiB. Some never drop below what the largest " +
-      "request needs, so [large requests can exceed a small share](../decisions/0080-one-budget-of-memory.md).",
+      "request needs, so [large requests can exceed a small share](../../design/decisions/0080-one-budget-of-memory.md).",
     table(
       ["limit", ...budgets],
       names.map((name) => [code(name), ...plans.map((plan) => mib(plan.limits[name]))]),

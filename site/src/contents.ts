@@ -4,6 +4,8 @@ import { join, posix } from "node:path";
 import { addressOf, isFolder, root, targetOf, textOf, titleOf } from "./repository.js";
 
 export const CONTENTS = "docs/README.md";
+/** The pages that list all others: the users' manual, and then the contributors' pages. */
+const INDEXES = [CONTENTS, "design/README.md"];
 
 /** A heading has no path. */
 export interface Entry {
@@ -20,14 +22,18 @@ export function linkedFrom(page: string): string[] {
   );
 }
 
-/** One entry for each `##` of the contents. Below it are its lines and its `###`. */
+/** One entry for each `##` of the indexes. Below it are its lines and its `###`. */
 export function sections(): Entry[] {
+  return INDEXES.flatMap(sectionsOf);
+}
+
+function sectionsOf(index: string): Entry[] {
   const all: Entry[] = [];
   let heading: Entry | undefined;
-  for (const [, level, title = "", text = "", href = ""] of textOf(CONTENTS).matchAll(
+  for (const [, level, title = "", text = "", href = ""] of textOf(index).matchAll(
     /^(###?) (.*)|^- \[(.*?)\]\((.*?)\)/gm,
   )) {
-    if (level === undefined) heading?.below.push(entryOf(text, href));
+    if (level === undefined) heading?.below.push(entryOf(index, text, href));
     else {
       heading = { text: title, below: [] };
       (level === "##" ? all : all.at(-1)?.below)?.push(heading);
@@ -36,19 +42,21 @@ export function sections(): Entry[] {
   return all;
 }
 
-/** The name and the description that the contents give a page, by its address. */
+/** The name and the description that an index gives a page, by its address. */
 export function descriptions(): Map<string, string> {
-  const lines = [...textOf(CONTENTS).matchAll(/^- \[(.*?)\]\((.*?)\)(.*)/gm)];
-  return new Map(
-    lines.map(([, text = "", href = "", rest = ""]) => [addressOf(targetOf(CONTENTS, href)?.path ?? ""), text + rest]),
-  );
+  const described = new Map<string, string>();
+  for (const index of INDEXES) {
+    for (const [, text = "", href = "", rest = ""] of textOf(index).matchAll(/^- \[(.*?)\]\((.*?)\)(.*)/gm))
+      described.set(addressOf(targetOf(index, href)?.path ?? ""), text + rest);
+  }
+  return described;
 }
 
 /** A line that links to a folder stands for all pages in it. */
-function entryOf(text: string, href: string): Entry {
-  const path = targetOf(CONTENTS, href)?.path;
-  if (path === undefined) throw new Error(`${CONTENTS} lists ${href}, which is not in the repository`);
-  const named = posix.join(posix.dirname(CONTENTS), href);
+function entryOf(index: string, text: string, href: string): Entry {
+  const path = targetOf(index, href)?.path;
+  if (path === undefined) throw new Error(`${index} lists ${href}, which is not in the repository`);
+  const named = posix.join(posix.dirname(index), href);
   if (!isFolder(named)) return { text, path, below: [] };
   const inFolder = readdirSync(join(root, named))
     .filter((name) => name.endsWith(".md") && name !== "README.md")
