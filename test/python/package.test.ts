@@ -1,16 +1,14 @@
 // tier: more
-/** The Python package installs outside the checkout, and docs/guide/python.md runs as printed. */
+/** The Python package installs outside the checkout, and a program of the manual runs with it. test/manual.test.ts runs all of them. */
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
+import { promisedBy, readPage, root, type Program } from "../packages/manual/pages.js";
 import { useCluster } from "../support/cluster.js";
 import { clientFolder, run, tool } from "./tools.js";
 
 const cluster = useCluster();
 const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
-const blocks = [...read("docs/guide/python.md").matchAll(/^ *```(.*)\n([\s\S]*?)^ *```$/gm)];
-const codeIn = (language: string): string =>
-  blocks.flatMap(([, each, code]) => (each === language ? [code] : [])).join("\n");
 
 /** A repository `kvorum` with the client as it is in the working tree, beside the folders of the users' projects. */
 beforeAll(async () => {
@@ -48,14 +46,14 @@ print(importlib.resources.files(kvorum).joinpath("py.typed").is_file(), "site-pa
 });
 
 it("I1618: the guide installs it from a git URL, and its program prints what it promises", async () => {
-  expect(new Set(blocks.map(([, language]) => language))).toEqual(new Set(["sh", "python"]));
-  expect(codeIn("sh")).toMatch(/^pip install "git\+file:[^\n]*#subdirectory=clients\/python" pydantic\n$/);
+  const [install = ""] = /^pip install .*$/m.exec(read("docs/guide/start.md") + read("docs/guide/python.md")) ?? [];
+  expect(install).toMatch(/^pip install "git\+file:.*#subdirectory=clients\/python" pydantic$/);
   const shell = await project("from-git");
-  await shell(codeIn("sh"));
-  const program = codeIn("python").replaceAll(
+  await shell(install);
+  const program = readPage("docs/guide/python.md", root, "python").programs[0] as Program;
+  const code = program.code.replaceAll(
     /http:\/\/127\.0\.0\.1:74(\d)0/g,
     (_, index: string) => cluster().node(Number(index)).http.url,
   );
-  const promised = [...program.matchAll(/# → (.*)$/gm)].map(([, line]) => `${line}\n`);
-  expect(await shell(`python -W error - <<'END'\n${program}END`)).toBe(promised.join(""));
+  expect(await shell(`python -W error - <<'END'\n${code}END`)).toBe(`${promisedBy(program).join("\n")}\n`);
 });

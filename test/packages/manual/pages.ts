@@ -11,14 +11,17 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "links.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
   "deployment.md": "test/guide-kubernetes.test.ts",
-  "python.md": "test/python/package.test.ts",
+  "python.md": "test/manual.test.ts",
   "tutorial.md": "test/packages/manual/tutorial.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };
 
 const DATA = ["text", "json"];
 /** The shell of test/support/guide.ts runs these. */
-const IN_SHELL = ["sh", "python", "go"];
+const IN_SHELL = ["sh", "go"];
+const IMPORT = { typescript: / from "(kvorum|@kvorum\/client)";/, python: /^(import|from) kvorum\b/m };
+/** Python that defines a test. pytest runs such a program. */
+export const PYTEST = /^def test_/m;
 /** Only the ports 74xx of 127.0.0.1 are replaced by the test's. A page's own origin is only named, and never called. */
 const FOREIGN = /(?<!--cors-origin )https?:\/\/(?!127\.0\.0\.1:74)|\b(?!127\.0\.0\.1)(\d+\.){3}\d+\b|localhost:74/;
 const BLOCK = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
@@ -43,10 +46,12 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
   "docs/reference/tracing.md": (text) => text.replace("```js\n", "$&// @ts-nocheck\n"),
 };
 
+export type Client = keyof typeof IMPORT;
+
 export interface Program {
   /** The name of its files, without an extension. */
   readonly name: string;
-  readonly language: "js" | "ts";
+  readonly language: "js" | "ts" | "python";
   readonly code: string;
 }
 
@@ -65,9 +70,9 @@ export function pagePaths(checkout = root): string[] {
   return paths.filter((path) => readFileSync(join(checkout, path), "utf8").includes("```"));
 }
 
-export function readPage(path: string, checkout = root): Page {
+export function readPage(path: string, checkout = root, client?: Client): Page {
   const text = readFileSync(join(checkout, path), "utf8");
-  return parsePage(path, ADAPTED[path]?.(text) ?? text);
+  return parsePage(path, ADAPTED[path]?.(text) ?? text, client);
 }
 
 /** The page's first block in this language. */
@@ -76,28 +81,36 @@ export function blockOf(path: string, language: string): string {
   return String(blocks.find(([, each]) => each === language)?.[2]);
 }
 
-/** A block that imports the client begins a program, and each other one continues the last. Throws for a block that no test would run. */
-export function parsePage(path: string, text: string): Page {
-  const programs: (Program & { code: string })[] = [];
+/**
+ * The page as a reader of one language sees it, without the programs in the other. A block that imports the client begins a program, and each other one
+ * continues the last in its language. Throws for a block that no test would run.
+ */
+export function parsePage(path: string, text: string, client: Client = "typescript"): Page {
+  const programs: Record<Client, (Program & { code: string })[]> = { typescript: [], python: [] };
   const steps = text.replaceAll(BLOCK, (block, language: string, code: string) => {
     if (block.startsWith(" ")) throw new Error(`${path} has an indented block, which would not run:\n${block}`);
     if (DATA.includes(language)) return block;
     if (FOREIGN.test(code)) throw new Error(`${path} has a block that would leave the test's cluster:\n${block}`);
     if (IN_SHELL.includes(language)) return block;
-    if (language !== "ts" && language !== "js") throw new Error(`${path} has a block that no test runs:\n${block}`);
-    const last = programs.at(-1);
-    if (last !== undefined && !/ from "(kvorum|@kvorum\/client)";/.test(code)) {
+    if (language !== "ts" && language !== "js" && language !== "python")
+      throw new Error(`${path} has a block that no test runs:\n${block}`);
+    const own = language === "python" ? "python" : "typescript";
+    const last = programs[own].at(-1);
+    const importsClient = IMPORT[own].test(code);
+    if (last !== undefined && !importsClient) {
       last.code += code;
       return "";
     }
-    const name = `${path.replaceAll(/\W/g, "-")}-${programs.length + 1}`;
-    programs.push({ name, language, code });
-    return `\`\`\`sh\nprogram ${name}\n\`\`\``;
+    // Python without the client, such as a call of the HTTP API, is one of the page's commands.
+    if (own === "python" && !importsClient && !PYTEST.test(code)) return block;
+    const name = `${path.replaceAll(/\W/g, "-")}-${programs[own].length + 1}`;
+    programs[own].push({ name, language, code });
+    return own === client ? `\`\`\`sh\nprogram ${name}\n\`\`\`` : "";
   });
-  return { path, programs, steps };
+  return { path, programs: programs[client], steps };
 }
 
-/** The lines that a program's comments `// →` promise. */
+/** The lines that a program's comments promise after an arrow. */
 export function promisedBy({ code }: Program): string[] {
-  return [...code.matchAll(/\/\/ → (.*)$/gm)].map(([, line = ""]) => line);
+  return [...code.matchAll(/(?:\/\/|#) → (.*)$/gm)].map(([, line = ""]) => line);
 }

@@ -1,11 +1,12 @@
-/** A reader of the manual, in a project that has installed a tarball: compiles the pages' programs strictly, and runs them between the pages' commands. */
+/** Readers of the manual, who run a page's programs in their language between its commands. TypeScript is compiled strictly, in a project that has Kvorum. */
 import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { expect } from "vitest";
 import { expectAsPromised, follow, type Following } from "../../support/guide.js";
-import { promisedBy, root, type Page, type Program } from "./pages.js";
+import { bin } from "../../support/program.js";
+import { promisedBy, PYTEST, root, type Page, type Program } from "./pages.js";
 
 /**
  * What the pages ask the reader to install, beside the libraries of the adapters. They are linked from the checkout into a folder below the project, where
@@ -46,7 +47,7 @@ export class Reader {
     }
   }
 
-  readonly addressOf = (port: string): string => `127.0.0.1:${this.portBase + Number(port) - 7400}`;
+  readonly addressOf = (port: string): string => addressAt(this.portBase, port);
 
   /** The file that `compile` writes for a program. */
   fileOf({ name }: Program): string {
@@ -56,8 +57,7 @@ export class Reader {
   /** Returns the compiler's complaints. It writes the programs in spite of them, so that one page's mistake does not fail all pages. */
   async compile(pages: readonly Page[]): Promise<string> {
     const programs = pages.flatMap((page) => page.programs);
-    const codeOf = ({ code }: Program): string =>
-      code.replaceAll(/127\.0\.0\.1:(74\d\d)/g, (_, port: string) => this.addressOf(port));
+    const codeOf = ({ code }: Program): string => withPorts(code, this.portBase);
     for (const program of programs) writeFileSync(join(this.folder, `${program.name}.ts`), codeOf(program));
     const files = programs.map(({ name }) => `${name}.ts`);
     writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files }));
@@ -70,24 +70,62 @@ export class Reader {
     return complaints;
   }
 
-  /** Runs all blocks of a compiled page in their order. Each program must print exactly what it promises, and get no warning of Kvorum. */
-  async read({ steps, programs }: Page): Promise<void> {
-    const script = [
-      "```sh",
-      // The project is installed and its cluster runs. manual.ts checks that these commands exist.
-      "npm() { :; }",
-      `program() { '${process.execPath}' "${this.folder}/$1.js" > "${this.folder}/$1.out" 2> >(tee "${this.folder}/$1.err" >&2); }`,
-      "```",
-      steps,
-      "```sh",
-      "echo the page has ended # → the page has ended",
-      "```",
-    ];
-    expectAsPromised(await follow(script.join("\n"), this.addressOf, undefined, this.following));
-    for (const program of programs) {
-      const written = (extension: string): string => readFileSync(join(this.folder, program.name + extension), "utf8");
-      expect(written(".out").split("\n").slice(0, -1), program.name).toEqual(promisedBy(program));
-      expect(written(".err"), program.name).not.toContain("KVORUM_");
+  /** Runs all blocks of a compiled page in their order. */
+  read(page: Page): Promise<void> {
+    return followPage(page, this, `'${process.execPath}' "${this.folder}/$1.js"`);
+  }
+}
+
+/** A reader who writes Python, with the client's source in the checkout. */
+export class PythonReader {
+  /** `python`: an interpreter that has the client's dependencies, Pydantic and pytest. */
+  constructor(
+    readonly folder: string,
+    readonly portBase: number,
+    readonly following: Following,
+    readonly python: string,
+  ) {}
+
+  read(page: Page): Promise<void> {
+    const source = join(root, "clients/python/src");
+    const python = `PYTHONPATH='${source}' KVORUM_COMMAND="'${process.execPath}' '${bin}'" '${this.python}' -W error`;
+    // pytest's report is not the program's output. Tests assert, and promise no lines.
+    const pytest = "-m pytest -q -p no:cacheprovider -p kvorum.testing >&2";
+    for (const { name, code } of page.programs) {
+      writeFileSync(join(this.folder, `${name}.py`), withPorts(code, this.portBase));
+      const command = `cd '${this.folder}' && ${python} ${PYTEST.test(code) ? pytest : ""} ${name}.py`;
+      writeFileSync(join(this.folder, `${name}.sh`), command);
     }
+    return followPage(page, this, `sh "${this.folder}/$1.sh"`);
+  }
+}
+
+const addressAt = (portBase: number, port: string): string => `127.0.0.1:${portBase + Number(port) - 7400}`;
+
+const withPorts = (code: string, portBase: number): string =>
+  code.replaceAll(/127\.0\.0\.1:(74\d\d)/g, (_, port: string) => addressAt(portBase, port));
+
+/** `command` runs the program that is named `$1`. Each program must print exactly what it promises, and get no warning of Kvorum. */
+async function followPage(
+  { steps, programs }: Page,
+  { folder, portBase, following }: Reader | PythonReader,
+  command: string,
+): Promise<void> {
+  const script = [
+    "```sh",
+    // The project is installed and its cluster runs. manual.ts and test/python/package.test.ts check these commands.
+    "npm() { :; }; pip() { :; }",
+    `program() { ${command} > "${folder}/$1.out" 2> >(tee "${folder}/$1.err" >&2); }`,
+    "```",
+    steps,
+    "```sh",
+    "echo the page has ended # → the page has ended",
+    "```",
+  ];
+  expectAsPromised(await follow(script.join("\n"), (port) => addressAt(portBase, port), undefined, following));
+  for (const program of programs) {
+    const written = (extension: string): string => readFileSync(join(folder, program.name + extension), "utf8");
+    expect(written(".out").split("\n").slice(0, -1), program.name).toEqual(promisedBy(program));
+    expect(written(".err"), program.name).not.toContain("KVORUM_");
   }
 }
