@@ -63,6 +63,10 @@ const serverOrder = [
   "conflicts/",
   "api/",
   "runtime/",
+  "terminal/",
+  "rest-client/",
+  "import-export/",
+  "live-restore/",
   "cli/",
   "testing/",
 ];

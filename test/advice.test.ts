@@ -33,7 +33,7 @@ const HARMLESS: readonly (readonly [file: string, part: string, why: string])[] 
   ["too-old.ts", "undoes that", "the node has never held data"],
   ["founder-election.ts", "all seeds lead", "the node has never held data"],
   ["starter.ts", "can bootstrap a new cluster", "the reason why this directory must join"],
-  ["cli/examples.ts", '["kvorum re', "the usage of a command"],
+  ["parsing/examples.ts", '["kvorum re', "the usage of a command"],
   ["staged-folder.ts", "already exists", "about the target of a restore"],
   ["bulk-tables.ts", "export into", "about the target of an export"],
   ["commands/members.ts", "the node even if", "the help of a flag"],

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { connect, type ConnectOptions, type Kvorum } from "@kvorum/client";
 import { BENCH_BUCKET, prepareBucket } from "../../packages/server/dist/cli/bench/cluster-setup.js";
-import { HttpClient } from "../../packages/server/dist/cli/http/http-client.js";
+import { HttpClient } from "../../packages/server/dist/rest-client/http-client.js";
 import { Child, scratchFolder } from "./child.js";
 import { freePorts } from "./ports.js";
 import { lookUntil, type Look } from "./until.js";

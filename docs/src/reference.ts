@@ -18,10 +18,10 @@ import {
 import type { Command, Option } from "commander";
 import { errorOf, type KvorumErrorCode } from "../../packages/client/dist/base/errors.js";
 import { Cli } from "../../packages/server/dist/cli/cli.js";
-import { examples } from "../../packages/server/dist/cli/examples.js";
-import { exitCodes } from "../../packages/server/dist/cli/exit.js";
-import { processIo } from "../../packages/server/dist/cli/io.js";
-import { buildProgram } from "../../packages/server/dist/cli/program.js";
+import { examples } from "../../packages/server/dist/cli/parsing/examples.js";
+import { exitCodes } from "../../packages/server/dist/terminal/exit.js";
+import { processIo } from "../../packages/server/dist/terminal/io.js";
+import { buildProgram } from "../../packages/server/dist/cli/parsing/program.js";
 import { schema } from "../../packages/server/dist/config/schema.js";
 import { environmentName, settingNames, settingOf } from "../../packages/server/dist/config/settings.js";
 import { formatSize } from "../../packages/server/dist/config/size.js";

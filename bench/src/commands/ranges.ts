@@ -3,7 +3,7 @@
  * collections of several sizes. Then the members are restarted, for the first read of the largest.
  */
 import { bytes, type Kvorum } from "@kvorum/client";
-import { HttpClient } from "../../../packages/server/dist/cli/http/http-client.js";
+import { HttpClient } from "../../../packages/server/dist/rest-client/http-client.js";
 import { subcommandFlags, whole, wholes } from "../arguments.js";
 import { Cluster } from "../cluster.js";
 import { repeat, timed } from "../measure.js";

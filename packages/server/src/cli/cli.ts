@@ -9,16 +9,16 @@ import { formatDuration } from "../config/duration.js";
 import { typedPath } from "../config/typed-text.js";
 import type { RunConfig, RunningNode } from "../runtime/running-node.js";
 import { version } from "../base/version.js";
-import { KvorumApi } from "./api.js";
-import { exitCodes, type ExitCode } from "./exit.js";
-import { ConnectionError } from "./http/connection-error.js";
-import { HttpClient } from "./http/http-client.js";
-import { silenceAfter } from "./http/request-options.js";
-import { widthOf, write, type Io } from "./io.js";
-import { clusterOf, memberUrls, type KnownCluster } from "./known-members.js";
-import { coloursFor, printable, type Colours } from "./output.js";
-import { savedToken, tokenOfNode } from "./saved-tokens.js";
-import { readTls } from "./tls.js";
+import { KvorumApi } from "../rest-client/api.js";
+import { exitCodes, type ExitCode } from "../terminal/exit.js";
+import { ConnectionError } from "../rest-client/connection-error.js";
+import { HttpClient } from "../rest-client/http-client.js";
+import { silenceAfter } from "../rest-client/request-options.js";
+import { widthOf, write, type Io } from "../terminal/io.js";
+import { clusterOf, memberUrls, type KnownCluster } from "./cluster/known-members.js";
+import { coloursFor, printable, type Colours } from "../terminal/output.js";
+import { savedToken, tokenOfNode } from "./access/saved-tokens.js";
+import { readTls } from "./access/tls.js";
 
 /** Modules that only a few commands need. They are loaded at their first use, so that the other commands start fast. */
 export interface Services {

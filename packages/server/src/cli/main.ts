@@ -4,17 +4,17 @@
  */
 import { CommanderError, type Command } from "commander";
 import { Cli, type Services } from "./cli.js";
-import { CliError, exitCodes, messageOf, problemLine, type ExitCode, type Problem } from "./exit.js";
-import { asTyped } from "./examples.js";
-import { processIo, write, type Io } from "./io.js";
-import { printableLines } from "./output.js";
-import { titleWithoutSecrets } from "./process-title.js";
-import { buildProgram, usageMistake } from "./program.js";
-import { argumentBytes, refuseDamaged } from "./typed-arguments.js";
+import { CliError, exitCodes, messageOf, problemLine, type ExitCode, type Problem } from "../terminal/exit.js";
+import { asTyped } from "./parsing/examples.js";
+import { processIo, write, type Io } from "../terminal/io.js";
+import { printableLines } from "../terminal/output.js";
+import { titleWithoutSecrets } from "./access/process-title.js";
+import { buildProgram, usageMistake } from "./parsing/program.js";
+import { argumentBytes, refuseDamaged } from "./parsing/typed-arguments.js";
 
 const services: Services = {
   startCommand: [process.execPath, process.argv[1] ?? "", "start"],
-  untilServing: async (...asked) => (await import("./dev-serving.js")).untilServing(...asked),
+  untilServing: async (...asked) => (await import("./processes/dev-serving.js")).untilServing(...asked),
   runNode: async (config, log) => {
     const node = await (await import("../runtime/run-node.js")).runNode(config, log);
     // After the start: with other flags, Node.js compiles the modules of its own that it loads from then on.

@@ -101,7 +101,7 @@ export class LocalCluster implements AsyncDisposable {
   /** Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. */
   async settled(): Promise<void> {
     const urls = this.nodes.filter(({ running }) => running).map(({ http }) => `http://${http}`);
-    const { untilServing } = await import("../cli/dev-serving.js");
+    const { untilServing } = await import("../cli/processes/dev-serving.js");
     if (await untilServing(urls, this.#timeoutMs, this.token)) return;
     throw new Error(`the nodes at ${urls.join(", ")} did not settle as one cluster within ${this.#timeoutMs} ms`);
   }

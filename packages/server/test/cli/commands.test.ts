@@ -3,7 +3,7 @@
  * codes.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { Envelope } from "../../src/cli/http/envelope.js";
+import type { Envelope } from "../../src/rest-client/envelope.js";
 import { FakeKvorum, problem } from "./fake-kvorum.js";
 import { runCli, type CliSetup } from "./run-cli.js";
 

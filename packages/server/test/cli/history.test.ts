@@ -1,6 +1,6 @@
 /** `history` of a key for which no overwritten value is kept, as in a consistent bucket. */
 import { expect, onTestFinished, test } from "vitest";
-import { exitCodes } from "../../src/cli/exit.js";
+import { exitCodes } from "../../src/terminal/exit.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { asTyped } from "../../src/cli/examples.js";
-import { invocationOf } from "../../src/cli/invocation.js";
+import { asTyped } from "../../src/cli/parsing/examples.js";
+import { invocationOf } from "../../src/terminal/invocation.js";
 
 test("commands are named as the user can type them: global, through npx, and as one file", async () => {
   const home = await mkdtemp(join(tmpdir(), "kvorum-path-"));

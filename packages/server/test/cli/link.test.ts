@@ -1,6 +1,6 @@
 /** `kvorum link` against a node whose answers the test gives. */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { KvorumApi } from "../../src/cli/api.js";
+import { KvorumApi } from "../../src/rest-client/api.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli, type CliSetup } from "./run-cli.js";
 

@@ -5,9 +5,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { httpLockKeys } from "../../src/cli/http-lock-keys.js";
-import { KvorumApi } from "../../src/cli/api.js";
-import { HttpClient } from "../../src/cli/http/http-client.js";
+import { httpLockKeys } from "../../src/cli/locks/http-lock-keys.js";
+import { KvorumApi } from "../../src/rest-client/api.js";
+import { HttpClient } from "../../src/rest-client/http-client.js";
 import { FakeKvorum, problem } from "./fake-kvorum.js";
 import { CliProcess } from "./run-cli.js";
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { savedToken } from "../../src/cli/saved-tokens.js";
+import { savedToken } from "../../src/cli/access/saved-tokens.js";
 import { FakeKvorum, problem } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 

@@ -6,7 +6,7 @@ import { mergeCases, typedEntrance, type Entrance } from "../../../../test/suppo
 import { Kvorum, stackOver } from "../../../client/src/handles/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { NodeTransport } from "../../../client/src/transports/node-transport.js";
-import type { Envelope } from "../../src/cli/http/envelope.js";
+import type { Envelope } from "../../src/rest-client/envelope.js";
 import { serveRest, type Harness } from "../api/rest/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ClusterView } from "@kvorum/core";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import { rememberMembers } from "../../src/cli/known-members.js";
-import { HttpClient } from "../../src/cli/http/http-client.js";
+import { rememberMembers } from "../../src/cli/cluster/known-members.js";
+import { HttpClient } from "../../src/rest-client/http-client.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 

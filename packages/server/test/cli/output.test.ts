@@ -1,6 +1,6 @@
 /** Formats numbers for people. */
 import { expect, it } from "vitest";
-import { formatBytes } from "../../src/cli/output.js";
+import { formatBytes } from "../../src/terminal/output.js";
 
 it("bytes are printed without a fraction, and larger sizes in the largest unit that fits", () => {
   expect([0, 52.2505, 1023.4, 1024, 1536, 3 * 1024 ** 3].map(formatBytes)).toEqual([

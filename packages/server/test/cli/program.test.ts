@@ -3,10 +3,10 @@
 import { execFileSync } from "node:child_process";
 import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { examples } from "../../src/cli/examples.js";
+import { examples } from "../../src/cli/parsing/examples.js";
 import { Cli, type Services } from "../../src/cli/cli.js";
-import { processIo } from "../../src/cli/io.js";
-import { buildProgram, groups } from "../../src/cli/program.js";
+import { processIo } from "../../src/terminal/io.js";
+import { buildProgram, groups } from "../../src/cli/parsing/program.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli, type CliRun, type CliSetup } from "./run-cli.js";
 

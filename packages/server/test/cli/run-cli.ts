@@ -1,7 +1,7 @@
 /** Runs the command line inside the test's process, with streams that the test can read. */
 import { PassThrough, Readable, Writable } from "node:stream";
 import type { Services } from "../../src/cli/cli.js";
-import type { Io } from "../../src/cli/io.js";
+import type { Io } from "../../src/terminal/io.js";
 import { run } from "../../src/cli/main.js";
 
 export interface CliRun {

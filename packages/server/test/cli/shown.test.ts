@@ -4,9 +4,9 @@ import { VersionVector, type Dot, type Stamp } from "@kvorum/core";
 import { beforeAll, expect, test } from "vitest";
 import { sealContext } from "../../../core/src/versions/context-token.js";
 import { formatActor, formatDot } from "../../../core/src/versions/actor.js";
-import type { Envelope, SiblingView } from "../../src/cli/http/envelope.js";
-import { resolveCommand } from "../../src/cli/resolve-command.js";
-import { shownWith } from "../../src/cli/shown.js";
+import type { Envelope, SiblingView } from "../../src/rest-client/envelope.js";
+import { resolveCommand } from "../../src/cli/conflicts/resolve-command.js";
+import { shownWith } from "../../src/cli/conflicts/shown.js";
 
 let primitives: Awaited<ReturnType<typeof createPrimitives>>;
 beforeAll(async () => {

@@ -1,8 +1,8 @@
 /** Siblings in the terminal: side by side, readable, and without control characters. */
 import { expect, test } from "vitest";
-import type { SiblingView } from "../../src/cli/http/envelope.js";
-import { coloursFor } from "../../src/cli/output.js";
-import { siblingTables, valueLine, valuePreview } from "../../src/cli/sibling-view.js";
+import type { SiblingView } from "../../src/rest-client/envelope.js";
+import { coloursFor } from "../../src/terminal/output.js";
+import { siblingTables, valueLine, valuePreview } from "../../src/cli/conflicts/sibling-view.js";
 
 function sibling(value: string, more: Partial<SiblingView> = {}): SiblingView {
   return {

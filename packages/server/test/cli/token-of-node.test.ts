@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Cli, type Services } from "../../src/cli/cli.js";
-import { processIo } from "../../src/cli/io.js";
+import { processIo } from "../../src/terminal/io.js";
 
 test("the token in the data folder is used for the node on this machine only, and if there is no other", async () => {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-token-"));

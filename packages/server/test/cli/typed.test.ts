@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cli, type Services } from "../../src/cli/cli.js";
-import { asTyped } from "../../src/cli/examples.js";
-import { processIo } from "../../src/cli/io.js";
-import { groups } from "../../src/cli/program.js";
-import { keyCommand } from "../../src/cli/resolve-command.js";
-import { summaries } from "../../src/cli/summaries.js";
-import { refuseDamaged } from "../../src/cli/typed-arguments.js";
+import { asTyped } from "../../src/cli/parsing/examples.js";
+import { processIo } from "../../src/terminal/io.js";
+import { groups } from "../../src/cli/parsing/program.js";
+import { keyCommand } from "../../src/cli/conflicts/resolve-command.js";
+import { summaries } from "../../src/cli/parsing/summaries.js";
+import { refuseDamaged } from "../../src/cli/parsing/typed-arguments.js";
 import { FakeKvorum } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 

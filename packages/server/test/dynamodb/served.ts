@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { DynamoDB, type CreateTableInput, type DynamoDBClientConfig } from "@aws-sdk/client-dynamodb";
 import type { Log } from "@kvorum/core";
 import { afterAll, beforeAll, vi } from "vitest";
-import { untilServing } from "../../src/cli/dev-serving.js";
+import { untilServing } from "../../src/cli/processes/dev-serving.js";
 import { openConfigOf, type NodeOptions } from "../../src/config/open-options.js";
 import { runNode } from "../../src/runtime/run-node.js";
 import type { NodeInProcess } from "../../src/runtime/running-node.js";

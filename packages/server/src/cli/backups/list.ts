@@ -5,9 +5,9 @@ import { isGood } from "../../backups/cluster/coverage.js";
 import { Place, type Judged } from "../../backups/cluster/place.js";
 import { openStore } from "../../backups/cluster/open-store.js";
 import type { Cli } from "../cli.js";
-import { exitCodes } from "../exit.js";
-import { formatBytes, printable } from "../output.js";
-import { columns } from "../table.js";
+import { exitCodes } from "../../terminal/exit.js";
+import { formatBytes, printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
 
 export interface ListOptions {
   readonly json?: boolean;

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
 import { checkFolder, type FolderReport } from "../../storage/offline/check-folder.js";
 import type { Cli } from "../cli.js";
-import { usageError } from "../exit.js";
-import { printable } from "../output.js";
+import { usageError } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
 import { chosen, restoreFrom, type ChoiceOptions } from "./restore.js";
 import { inScratch } from "./scratch.js";
 

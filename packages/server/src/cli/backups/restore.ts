@@ -10,10 +10,10 @@ import { restoreBackup, type RestoreBackupOptions } from "../../backups/cluster/
 import { openStore } from "../../backups/cluster/open-store.js";
 import type { BackupStore } from "../../backups/cluster/store.js";
 import type { Restored } from "../../backups/node/restore-folder.js";
-import { progressBar } from "../import-export/progress.js";
+import { progressBar } from "../../terminal/progress.js";
 import type { Cli } from "../cli.js";
-import { exitCodes, usageError } from "../exit.js";
-import { formatBytes, printable } from "../output.js";
+import { exitCodes, usageError } from "../../terminal/exit.js";
+import { formatBytes, printable } from "../../terminal/output.js";
 import { readKeys } from "./keys.js";
 import { timeWished } from "./time.js";
 

@@ -10,9 +10,9 @@ import { openStore } from "../../backups/cluster/open-store.js";
 import type { BackupStore } from "../../backups/cluster/store.js";
 import { MissedMomentError, NoBackupError, takeBackup, type TakenBackup } from "../../backups/cluster/take-backup.js";
 import type { Cli, ClientOptions } from "../cli.js";
-import { exitCodes, messageOf, type ExitCode } from "../exit.js";
-import { formatBytes, plural, printable } from "../output.js";
-import { StopRequest } from "../stop-request.js";
+import { exitCodes, messageOf, type ExitCode } from "../../terminal/exit.js";
+import { formatBytes, plural, printable } from "../../terminal/output.js";
+import { StopRequest } from "../../terminal/stop-request.js";
 import { sourcesOf } from "./sources.js";
 
 export interface ClusterBackupOptions extends ClientOptions, Retention {

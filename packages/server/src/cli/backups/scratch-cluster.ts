@@ -11,10 +11,10 @@ import { openConfigOf } from "../../config/open-options.js";
 import { ADMIN_TOKEN_FILE } from "../../storage/data-folder/member-key.js";
 import type { RunningNode, Scratch } from "../../runtime/running-node.js";
 import type { Restored } from "../../backups/node/restore-folder.js";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
-import { failedError, messageOf } from "../exit.js";
-import { plural, printable } from "../output.js";
+import { failedError, messageOf } from "../../terminal/exit.js";
+import { plural, printable } from "../../terminal/output.js";
 
 /** The start fails if the members get no further for so long. */
 const STUCK_MS = 2 * 60_000;

@@ -8,8 +8,8 @@ import { DataFolderError } from "../../storage/data-folder/errors.js";
 import { lockFile, type Unlock } from "../../storage/data-folder/kernel-lock.js";
 import { isFull, unwritableTemporary } from "../../storage/data-folder/unwritable.js";
 import type { Cli } from "../cli.js";
-import { exitCodes } from "../exit.js";
-import { formatBytes } from "../output.js";
+import { exitCodes } from "../../terminal/exit.js";
+import { formatBytes } from "../../terminal/output.js";
 
 const PREFIX = "kvorum-rehearsal-";
 /** The command locks this file while it runs. No member can have its name. */

@@ -7,8 +7,8 @@ import type { ClusterView, CutView, MemberView } from "@kvorum/core";
 import type { Held } from "../../backups/node/snapshot-port.js";
 import { partitionGroups } from "../../backups/cluster/coverage.js";
 import type { BackupOptions, BackupSource } from "../../backups/cluster/take-backup.js";
-import { KvorumApi } from "../api.js";
-import { CliError, messageOf } from "../exit.js";
+import { KvorumApi } from "../../rest-client/api.js";
+import { CliError, messageOf } from "../../terminal/exit.js";
 
 /** A member sends one backup at a time. We wait so long for that of another process to end. */
 const BUSY_MS_MAX = 30_000;

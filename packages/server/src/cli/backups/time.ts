@@ -3,7 +3,7 @@ import { ConfigError } from "../../config/config-error.js";
 import { timeOf } from "../../backups/cluster/catalog.js";
 import type { Wish } from "../../backups/cluster/choose.js";
 import type { Cli } from "../cli.js";
-import { printable } from "../output.js";
+import { printable } from "../../terminal/output.js";
 
 /** A text that ends with a time of day, so that no zone follows. */
 const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;

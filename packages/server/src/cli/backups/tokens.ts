@@ -7,7 +7,7 @@ import { orderRevocation } from "../../storage/data-folder/restored-tokens.js";
 import { readMeta } from "../../storage/open-storage.js";
 import type { Restored } from "../../backups/node/restore-folder.js";
 import type { Cli } from "../cli.js";
-import { plural, printable } from "../output.js";
+import { plural, printable } from "../../terminal/output.js";
 
 const KINDS = { access: "token", join: "join token", link: "link" };
 

@@ -4,8 +4,8 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
-import { messageOf } from "../exit.js";
-import { HttpClient, type HttpClientOptions } from "../http/http-client.js";
+import { messageOf } from "../../terminal/exit.js";
+import { HttpClient, type HttpClientOptions } from "../../rest-client/http-client.js";
 
 /**
  * The bucket that the benchmark may configure. Any other bucket contains a user's data, so its settings are not

@@ -1,12 +1,12 @@
 /** `token`, `join-token`: who may use the cluster. */
 import { randomBytes } from "node:crypto";
 import { Argument, type Command } from "commander";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
-import { usageError } from "../exit.js";
-import { formatTime, plural, printable } from "../output.js";
-import { warnIfPartial } from "../partial-list.js";
-import { columns } from "../table.js";
+import { usageError } from "../../terminal/exit.js";
+import { formatTime, plural, printable } from "../../terminal/output.js";
+import { warnIfPartial } from "../buckets/partial-list.js";
+import { columns } from "../../terminal/table.js";
 
 interface TokenOptions extends ClientOptions {
   readonly right?: string;

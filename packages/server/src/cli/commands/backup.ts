@@ -15,8 +15,8 @@ import {
   type Cli,
   type ClientOptions,
 } from "../cli.js";
-import { failedError, messageOf, usageError } from "../exit.js";
-import { formatBytes, plural, printable } from "../output.js";
+import { failedError, messageOf, usageError } from "../../terminal/exit.js";
+import { formatBytes, plural, printable } from "../../terminal/output.js";
 import { progressOn } from "./folders.js";
 
 interface BackupOptions extends ClientOptions, Retention {
@@ -272,7 +272,7 @@ async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Prom
   const stray = flagAmong(options, ["data", "member", "newCluster", "keepTokens", "rehearse"]);
   if (stray !== undefined)
     throw usageError(`--bucket and --table restore into a running cluster, and cannot be combined with ${stray}`);
-  const { restoreLive } = await import("../live-restore/restore-live.js");
+  const { restoreLive } = await import("../backups/restore-live.js");
   const noun = bucket === undefined ? "table" : "bucket";
   await restoreLive(cli, { ...options, from, at, key, noun, name: bucket ?? (table as string) });
 }

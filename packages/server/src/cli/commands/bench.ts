@@ -5,7 +5,7 @@ import type { WorkloadName } from "../bench/workloads.js";
 import { parseDuration } from "@kvorum/core/checks";
 import { parseSize } from "../../config/size.js";
 import { addClientCommand, urlOf, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes, usageError } from "../exit.js";
+import { exitCodes, usageError } from "../../terminal/exit.js";
 
 interface BenchCommandOptions extends ClientOptions {
   readonly workload: WorkloadName;

@@ -3,17 +3,24 @@ import type { BucketChange, BucketConfig, IndexView, MergeRule, EverySetting } f
 import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText, operands } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
-import { secondsOf } from "../http/request-options.js";
-import type { KvorumApi } from "../api.js";
+import { secondsOf } from "../../rest-client/request-options.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { buildText, indexChanges, indexesPatch, sampleText, warnOfPaths, type IndexChange } from "../index-text.js";
-import { cancelled, usageError } from "../exit.js";
-import { query } from "../http/paths.js";
-import { plural, printable } from "../output.js";
-import { warnIfPartial } from "../partial-list.js";
-import { columns } from "../table.js";
-import { refuseTable } from "../table-names.js";
-import { tellIfUnknown } from "../unknown-bucket.js";
+import {
+  buildText,
+  indexChanges,
+  indexesPatch,
+  sampleText,
+  warnOfPaths,
+  type IndexChange,
+} from "../buckets/index-text.js";
+import { cancelled, usageError } from "../../terminal/exit.js";
+import { query } from "../../rest-client/paths.js";
+import { plural, printable } from "../../terminal/output.js";
+import { warnIfPartial } from "../buckets/partial-list.js";
+import { columns } from "../../terminal/table.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { tellIfUnknown } from "../buckets/unknown-bucket.js";
 
 interface BucketOptions extends ClientOptions {
   readonly consistent?: boolean;
@@ -125,7 +132,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
         await tellIfUnknown(cli, api, bucket, isChange);
         if (options.dryRun === true) {
           if (schema === undefined) throw usageError("--dry-run needs --schema");
-          const { schemaIn, trySchema } = await import("../schema-file.js");
+          const { schemaIn, trySchema } = await import("../buckets/schema-file.js");
           return await trySchema(cli, api, bucket, await schemaIn(schema), options.json === true);
         }
         if (options.conflicts === "lww") await warnOfSiblings(cli, api, bucket, options);
@@ -186,7 +193,9 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
   const { merge, index = [], localIndex = [] } = options;
   const named = [...index, ...localIndex];
   const schema =
-    options.schema === undefined ? undefined : await (await import("../schema-file.js")).schemaIn(options.schema);
+    options.schema === undefined
+      ? undefined
+      : await (await import("../buckets/schema-file.js")).schemaIn(options.schema);
   const plain = { ...changeOf(options), ...(schema !== undefined && { schema }) };
   if (merge === undefined && named.length === 0)
     return await (Object.keys(plain).length > 0 ? api.setBucket(bucket, plain) : api.bucket(bucket));

@@ -2,15 +2,15 @@
 import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { isFull, unwritable } from "../../storage/data-folder/unwritable.js";
-import type { Rejected } from "../import-export/entry.js";
-import { InputError } from "../import-export/input/input-error.js";
-import { progressBar } from "../import-export/progress.js";
-import { dataFilesIn, writeExport } from "../import-export/tables/export-folder.js";
-import { readItems, type InputItem } from "../import-export/tables/read-items.js";
-import { batchesOf, type TableStore } from "../import-export/tables/table-store.js";
+import type { Rejected } from "../../import-export/entry.js";
+import { InputError } from "../../import-export/input/input-error.js";
+import { progressBar } from "../../terminal/progress.js";
+import { dataFilesIn, writeExport } from "../../import-export/tables/export-folder.js";
+import { readItems, type InputItem } from "../../import-export/tables/read-items.js";
+import { batchesOf, type TableStore } from "../../import-export/tables/table-store.js";
 import type { Cli } from "../cli.js";
-import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
-import { keyLine, plural, printable } from "../output.js";
+import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../../terminal/exit.js";
+import { keyLine, plural, printable } from "../../terminal/output.js";
 
 /** `input`: a file, the folder of an export, or `-`. */
 export async function importTable(

@@ -5,24 +5,24 @@ import { stat } from "node:fs/promises";
 import { TextDecoder } from "node:util";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { UnwritableError } from "../../storage/data-folder/unwritable.js";
-import type { KvorumApi } from "../api.js";
-import { exportAll, type ExportSummary, type SiblingRule } from "../import-export/exporter.js";
-import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../import-export/entry.js";
-import { ImportedBucket } from "../import-export/imported-bucket.js";
-import type { ImportSummary } from "../import-export/importer.js";
-import { InputError } from "../import-export/input/input-error.js";
-import type { TypedColumns } from "../import-export/input/table-reader.js";
-import { jsonLine, settingsLine } from "../import-export/json-lines.js";
-import { progressBar } from "../import-export/progress.js";
-import { racedDeletesIn, tellRacedDeletes } from "../import-export/raced-deletes.js";
-import type { BulkStore, StoredValue } from "../import-export/store.js";
-import { TableStore } from "../import-export/tables/table-store.js";
-import { walk } from "../import-export/walk.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import { exportAll, type ExportSummary, type SiblingRule } from "../../import-export/exporter.js";
+import { shownItem, type ImportSource, type Rejected, type SourceItem } from "../../import-export/entry.js";
+import { ImportedBucket } from "../../import-export/imported-bucket.js";
+import type { ImportSummary } from "../../import-export/importer.js";
+import { InputError } from "../../import-export/input/input-error.js";
+import type { TypedColumns } from "../../import-export/input/table-reader.js";
+import { jsonLine, settingsLine } from "../../import-export/json-lines.js";
+import { progressBar } from "../../terminal/progress.js";
+import { racedDeletesIn, tellRacedDeletes } from "../../import-export/raced-deletes.js";
+import type { BulkStore, StoredValue } from "../../import-export/store.js";
+import { TableStore } from "../../import-export/tables/table-store.js";
+import { walk } from "../../import-export/walk.js";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
-import { formatBytes, keyLine, plural, printable } from "../output.js";
-import { refuseTable } from "../table-names.js";
-import { tellIfUnknown } from "../unknown-bucket.js";
+import { exitCodes, failedError, messageOf, usageError, type ExitCode } from "../../terminal/exit.js";
+import { formatBytes, keyLine, plural, printable } from "../../terminal/output.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { tellIfUnknown } from "../buckets/unknown-bucket.js";
 
 interface BulkOptions extends ClientOptions {
   readonly concurrency?: number;
@@ -120,7 +120,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         tables.importTable(cli, store, file ?? (options.dir as string), options),
       );
       if (table) return;
-      (await import("../import-export/internal-buckets.js")).refuseInternal(bucket);
+      (await import("../../import-export/internal-buckets.js")).refuseInternal(bucket);
       const source =
         options.dir === undefined ? await recordSource(cli, file as string, options) : await folderSource(options.dir);
       await cli
@@ -215,8 +215,8 @@ function encodingName(name: string): string {
 
 /** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
 async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
-  const { readChecked, readTwice } = await import("../import-export/input/read-twice.js");
-  const { readInput } = await import("../import-export/input/read-input.js");
+  const { readChecked, readTwice } = await import("../../import-export/input/read-twice.js");
+  const { readInput } = await import("../../import-export/input/read-input.js");
   const name = file === "-" ? "stdin" : file;
   const found = file === "-" ? undefined : await readable(file, () => stat(file));
   if (found?.isDirectory() === true)
@@ -287,8 +287,8 @@ async function runImport(
     );
   const bar = progressBar(cli.io.stderr, source.total);
   const started = performance.now();
-  const { importAll } = await import("../import-export/importer.js");
-  const { withStore } = await import("../import-export/with-store.js");
+  const { importAll } = await import("../../import-export/importer.js");
+  const { withStore } = await import("../../import-export/with-store.js");
   const importOptions = {
     concurrency: options.concurrency,
     blind: options.blind ?? false,
@@ -352,7 +352,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const style = { bucketHasTtl: config.ttl !== undefined, asText: options.text };
   const settings = options.settings === true ? settingsLine(config) : undefined;
   if (settings !== undefined && json) entries.push(JSON.stringify(settings));
-  const { withStore } = await import("../import-export/with-store.js");
+  const { withStore } = await import("../../import-export/with-store.js");
   // Lines are written together: a write for each would cost more than reading its key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {

@@ -9,9 +9,9 @@ import { writeSecret } from "../../storage/data-folder/member-key.js";
 import { makePrivateFolder } from "../../storage/data-folder/owner.js";
 import type { Issue } from "../../network/tls/issue.js";
 import { addCommand, wholeNumber, type Cli } from "../cli.js";
-import { failedError, messageOf, usageError } from "../exit.js";
-import { addLines, ignoreFilesFor } from "../ignore-keys.js";
-import { printable } from "../output.js";
+import { failedError, messageOf, usageError } from "../../terminal/exit.js";
+import { addLines, ignoreFilesFor } from "../access/ignore-keys.js";
+import { printable } from "../../terminal/output.js";
 
 interface CertsOptions {
   readonly dir: string;

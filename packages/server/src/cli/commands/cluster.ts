@@ -4,14 +4,14 @@ import { shownNames } from "@kvorum/core/checks";
 import type { ClusterView, MemberStatus } from "@kvorum/core";
 import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
-import { usageError } from "../exit.js";
-import { jobsText } from "../jobs-text.js";
-import { rememberMembers } from "../known-members.js";
+import { usageError } from "../../terminal/exit.js";
+import { jobsText } from "../cluster/jobs-text.js";
+import { rememberMembers } from "../cluster/known-members.js";
 import { linkTable } from "../links/link-text.js";
-import { plural, printable, type Colours, formatBytes, formatTime } from "../output.js";
-import { resourcesText } from "../own-resources.js";
-import { columns } from "../table.js";
-import { refuseTable } from "../table-names.js";
+import { plural, printable, type Colours, formatBytes, formatTime } from "../../terminal/output.js";
+import { resourcesText } from "../cluster/own-resources.js";
+import { columns } from "../../terminal/table.js";
+import { refuseTable } from "../../rest-client/table-names.js";
 
 const RANGES_SHOWN = 12;
 

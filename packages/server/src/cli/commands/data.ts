@@ -4,10 +4,10 @@ import { randomUUID } from "node:crypto";
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE, patchTypeFor, quoted } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
 import { guessedType } from "../../values/content-type.js";
-import type { KvorumApi } from "../api.js";
-import { keyPath } from "../http/paths.js";
-import type { Stored } from "../http/replies.js";
-import type { WriteOptions } from "../http/request-options.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import { keyPath } from "../../rest-client/paths.js";
+import type { Stored } from "../../rest-client/replies.js";
+import type { WriteOptions } from "../../rest-client/request-options.js";
 import {
   addClientCommand,
   addQuorumOptions,
@@ -17,11 +17,11 @@ import {
   type ClientOptions,
   type KeyOptions,
 } from "../cli.js";
-import { tellQuestions } from "../documents.js";
-import { CliError, exitCodes, notFoundError, usageError } from "../exit.js";
-import { readAll } from "../io.js";
-import { plural } from "../output.js";
-import { hintingAtTable, type Outcome } from "../table-names.js";
+import { tellQuestions } from "../conflicts/documents.js";
+import { CliError, exitCodes, notFoundError, usageError } from "../../terminal/exit.js";
+import { readAll } from "../../terminal/io.js";
+import { plural } from "../../terminal/output.js";
+import { hintingAtTable, type Outcome } from "../buckets/table-hint.js";
 import type { PrefixOptions } from "./delete-prefix.js";
 import { getValue, printValue, quorumOf, type GetOptions } from "./get.js";
 

@@ -1,16 +1,16 @@
 /** `delete --prefix`: deletes all keys with a prefix, such as those of a tenant. It can be repeated after any failure. */
 import type { ItemKey } from "@kvorum/client";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
-import { exitCodes, usageError, type ExitCode } from "../exit.js";
-import { keyPath } from "../http/paths.js";
-import { allKeys } from "../import-export/all-keys.js";
-import { shownItem } from "../import-export/entry.js";
-import { eachAtOnce } from "../import-export/pool.js";
-import { Progress } from "../import-export/progress.js";
-import { keyLine, plural } from "../output.js";
-import { refuseTable } from "../table-names.js";
-import { tellIfUnknown } from "../unknown-bucket.js";
+import { exitCodes, usageError, type ExitCode } from "../../terminal/exit.js";
+import { keyPath } from "../../rest-client/paths.js";
+import { allKeys } from "../../import-export/all-keys.js";
+import { shownItem } from "../../import-export/entry.js";
+import { eachAtOnce } from "../../import-export/pool.js";
+import { Progress } from "../../terminal/progress.js";
+import { keyLine, plural } from "../../terminal/output.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { tellIfUnknown } from "../buckets/unknown-bucket.js";
 import { quorumOf, type GetOptions } from "./get.js";
 
 export interface PrefixOptions extends GetOptions {

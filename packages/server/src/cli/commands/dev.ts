@@ -21,10 +21,10 @@ import {
   seedsAmong,
   type ChildNodePlan,
   type ChildNodeProcess,
-} from "../child-node.js";
-import { exitCodes, usageError, type ExitCode } from "../exit.js";
-import { printable } from "../output.js";
-import { StopRequest } from "../stop-request.js";
+} from "../processes/child-node.js";
+import { exitCodes, usageError, type ExitCode } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
+import { StopRequest } from "../../terminal/stop-request.js";
 import { addSettings, givenFlags } from "./start.js";
 
 interface DevOptions {

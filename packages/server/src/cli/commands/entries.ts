@@ -1,8 +1,8 @@
 /** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
 import { bareCursor, boundCursor, KEY_CURSOR_MARK, limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
-import type { ListedItem } from "../http/envelope.js";
-import type { KvorumApi } from "../api.js";
+import type { ListedItem } from "../../rest-client/envelope.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
 import {
   documentText,
@@ -12,10 +12,10 @@ import {
   shortened,
   siblingsParameter,
   type DocumentOptions,
-} from "../documents.js";
-import { keyLine, plural, printable } from "../output.js";
-import { refuseTable } from "../table-names.js";
-import { readingBucket } from "../unknown-bucket.js";
+} from "../conflicts/documents.js";
+import { keyLine, plural, printable } from "../../terminal/output.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { readingBucket } from "../buckets/unknown-bucket.js";
 
 export interface ListOptions extends DocumentOptions {
   readonly prefix?: string;

@@ -2,10 +2,10 @@
 import type { Explanation, ReplicaView } from "@kvorum/core";
 import type { Command } from "commander";
 import { addClientCommand, sortOption, type Cli, type KeyOptions } from "../cli.js";
-import { formatTime, plural, printable } from "../output.js";
-import { columns } from "../table.js";
-import { refuseTable } from "../table-names.js";
-import { readingBucket } from "../unknown-bucket.js";
+import { formatTime, plural, printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { readingBucket } from "../buckets/unknown-bucket.js";
 
 /** Enough to see who differs; `--json` has all of them. */
 const DIGEST_LETTERS = 8;

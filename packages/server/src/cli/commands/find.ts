@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { indexFilterProblem, indexNameProblem, indexValueOf, jsonOfTyped, keyProblem } from "@kvorum/core/checks";
 import type { Command } from "commander";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
-import { printItems } from "../documents.js";
-import { CliError, usageError } from "../exit.js";
-import { buildText, warnOfPaths } from "../index-text.js";
-import { refuseTable } from "../table-names.js";
-import { readingBucket } from "../unknown-bucket.js";
+import { printItems } from "../conflicts/documents.js";
+import { CliError, usageError } from "../../terminal/exit.js";
+import { buildText, warnOfPaths } from "../buckets/index-text.js";
+import { refuseTable } from "../../rest-client/table-names.js";
+import { readingBucket } from "../buckets/unknown-bucket.js";
 import { list, type AskPage, type ListOptions } from "./entries.js";
 
 interface FindOptions extends ListOptions {

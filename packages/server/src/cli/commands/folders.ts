@@ -5,8 +5,8 @@ import type { Log } from "@kvorum/core";
 import type { CheckReport } from "@kvorum/store";
 import type { Command } from "commander";
 import { addCommand, type Cli } from "../cli.js";
-import { exitCodes } from "../exit.js";
-import { formatBytes, plural, printable } from "../output.js";
+import { exitCodes } from "../../terminal/exit.js";
+import { formatBytes, plural, printable } from "../../terminal/output.js";
 
 interface FolderOptions {
   readonly data: string;

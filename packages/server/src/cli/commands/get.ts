@@ -2,16 +2,23 @@
 import type { ItemKey } from "@kvorum/client";
 import { shownNames } from "@kvorum/core/checks";
 import { isUtf8 } from "node:buffer";
-import { contextHeader, questionsOf, versionOf } from "../http/replies.js";
-import { envelopeOf, type Envelope } from "../http/envelope.js";
-import type { KvorumApi } from "../api.js";
-import type { QuorumOptions, ReadOptions } from "../http/request-options.js";
+import { contextHeader, questionsOf, versionOf } from "../../rest-client/replies.js";
+import { envelopeOf, type Envelope } from "../../rest-client/envelope.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import type { QuorumOptions, ReadOptions } from "../../rest-client/request-options.js";
 import type { Cli, ClientOptions, KeyOptions } from "../cli.js";
-import { documentText, pathName, peekDocument, questionLines, shortened, tellQuestions } from "../documents.js";
-import { exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import type { HttpReply } from "../http/messages.js";
-import { formatBytes, plural, printable, printableLines } from "../output.js";
-import { keyCommand, resolveCommand } from "../resolve-command.js";
+import {
+  documentText,
+  pathName,
+  peekDocument,
+  questionLines,
+  shortened,
+  tellQuestions,
+} from "../conflicts/documents.js";
+import { exitCodes, notFoundError, usageError, type ExitCode } from "../../terminal/exit.js";
+import type { HttpReply } from "../../rest-client/messages.js";
+import { formatBytes, plural, printable, printableLines } from "../../terminal/output.js";
+import { keyCommand, resolveCommand } from "../conflicts/resolve-command.js";
 
 export interface GetOptions extends KeyOptions {
   readonly r?: string;
@@ -167,7 +174,7 @@ async function showSiblings(
   options: ClientOptions,
 ): Promise<ExitCode> {
   const { siblings, context, paths = [] } = envelope;
-  const { siblingTables } = await import("../sibling-view.js");
+  const { siblingTables } = await import("../conflicts/sibling-view.js");
   await cli.print(siblingTables(siblings, cli.width, cli.colours));
   for (const open of paths) cli.say(`${pathName(open)}: ${openWords[open.kind]}`);
   const text = document && documentText(document);

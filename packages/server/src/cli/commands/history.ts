@@ -1,17 +1,17 @@
 /** `history`: the discarded candidates and overwritten values of a key, to view and to restore. */
 import type { Command } from "commander";
-import { keyPath } from "../http/paths.js";
-import type { KvorumApi } from "../api.js";
-import type { SiblingView } from "../http/envelope.js";
+import { keyPath } from "../../rest-client/paths.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import type { SiblingView } from "../../rest-client/envelope.js";
 import { addClientCommand, sortOption, type Cli, type ClientOptions, type KeyOptions } from "../cli.js";
-import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import type { Name } from "../conflicts/inbox-api.js";
-import { formatBytes, formatTime, plural, printable } from "../output.js";
-import { keyCommand } from "../resolve-command.js";
-import { valueLine } from "../sibling-view.js";
-import { columns } from "../table.js";
-import { namesMeant, readableName } from "../table-names.js";
-import { readingBucket } from "../unknown-bucket.js";
+import { CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../../terminal/exit.js";
+import type { Name } from "../../rest-client/table-names.js";
+import { formatBytes, formatTime, plural, printable } from "../../terminal/output.js";
+import { keyCommand } from "../conflicts/resolve-command.js";
+import { valueLine } from "../conflicts/sibling-view.js";
+import { columns } from "../../terminal/table.js";
+import { namesMeant, readableName } from "../../rest-client/table-names.js";
+import { readingBucket } from "../buckets/unknown-bucket.js";
 
 interface HistoryOptions extends KeyOptions {
   readonly restore?: string;

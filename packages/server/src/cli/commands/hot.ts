@@ -2,10 +2,10 @@
 import { shownNames } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import type { Name } from "../conflicts/inbox-api.js";
-import { printable } from "../output.js";
-import { readableName } from "../table-names.js";
-import { columns } from "../table.js";
+import type { Name } from "../../rest-client/table-names.js";
+import { printable } from "../../terminal/output.js";
+import { readableName } from "../../rest-client/table-names.js";
+import { columns } from "../../terminal/table.js";
 
 interface HotKeysDocument {
   readonly members: readonly {

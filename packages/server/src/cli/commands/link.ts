@@ -2,15 +2,15 @@
 import type { LinkStatus } from "@kvorum/core";
 import { coverageText, operands, quote } from "@kvorum/core/checks";
 import { Argument, type Command } from "commander";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
-import { usageError } from "../exit.js";
-import { segment } from "../http/paths.js";
-import { expect } from "../http/replies.js";
+import { usageError } from "../../terminal/exit.js";
+import { segment } from "../../rest-client/paths.js";
+import { expect } from "../../rest-client/replies.js";
 import { readCa, readLinkToken, type LinkTokenOptions } from "../links/credentials.js";
 import { linkTable, stateText } from "../links/link-text.js";
 import { afterConnecting, listLinks, waitForSync } from "../links/waiting.js";
-import { printable } from "../output.js";
+import { printable } from "../../terminal/output.js";
 
 interface LinkOptions extends ClientOptions, LinkTokenOptions {
   readonly bucket?: readonly string[];

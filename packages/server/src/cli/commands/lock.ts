@@ -12,13 +12,13 @@ import {
 } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, failedError, messageOf, type ExitCode } from "../exit.js";
-import { httpLockKeys, unlessAborted } from "../http-lock-keys.js";
-import { printable } from "../output.js";
-import { ProcessTree } from "../process-tree.js";
-import { StopRequest } from "../stop-request.js";
+import { CliError, failedError, messageOf, type ExitCode } from "../../terminal/exit.js";
+import { httpLockKeys, unlessAborted } from "../locks/http-lock-keys.js";
+import { printable } from "../../terminal/output.js";
+import { ProcessTree } from "../locks/process-tree.js";
+import { StopRequest } from "../../terminal/stop-request.js";
 
 interface LockOptions extends ClientOptions {
   readonly bucket: string;

@@ -3,10 +3,10 @@ import type { Command } from "commander";
 import { tokenIdOf } from "@kvorum/core/checks";
 import { savedText } from "../../config/typed-text.js";
 import { addCommand, ofOneNode, urlOf, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, failedError, messageOf, usageError } from "../exit.js";
-import { readAll } from "../io.js";
-import { printable } from "../output.js";
-import { savedToken, saveToken } from "../saved-tokens.js";
+import { CliError, failedError, messageOf, usageError } from "../../terminal/exit.js";
+import { readAll } from "../../terminal/io.js";
+import { printable } from "../../terminal/output.js";
+import { savedToken, saveToken } from "../access/saved-tokens.js";
 
 const URL_HELP = "the HTTP address of any node (default: KVORUM_URL, or http://127.0.0.1:7400)";
 /** Any request would do that changes nothing, and that all releases know. */

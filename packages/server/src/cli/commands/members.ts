@@ -3,10 +3,10 @@ import type { ChangeView, RemovalView } from "@kvorum/core";
 import { WEIGHT_MAX } from "@kvorum/core/checks";
 import { Argument, type Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
-import type { KvorumApi } from "../api.js";
-import { usageError } from "../exit.js";
-import { formatBytes, plural, printable } from "../output.js";
-import { columns } from "../table.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import { usageError } from "../../terminal/exit.js";
+import { formatBytes, plural, printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
 
 interface LeaveOptions extends ClientOptions {
   readonly yes?: boolean;

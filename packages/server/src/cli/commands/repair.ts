@@ -5,12 +5,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RepairView } from "@kvorum/core";
 import type { Command } from "commander";
-import type { KvorumApi } from "../api.js";
-import { progressBar } from "../import-export/progress.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import { progressBar } from "../../terminal/progress.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { exitCodes } from "../exit.js";
-import { formatBytes, plural, printable } from "../output.js";
-import { columns } from "../table.js";
+import { exitCodes } from "../../terminal/exit.js";
+import { formatBytes, plural, printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
 
 interface RepairOptions extends ClientOptions {
   readonly wait?: boolean;

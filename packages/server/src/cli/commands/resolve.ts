@@ -4,15 +4,16 @@
  */
 import { namesOfPointer, shownNames, type Choice } from "@kvorum/core/checks";
 import { Option, type Command } from "commander";
-import type { Envelope, SiblingView } from "../http/envelope.js";
-import type { KvorumApi } from "../api.js";
+import type { Envelope, SiblingView } from "../../rest-client/envelope.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, sortOption, wholeNumber, type Cli, type KeyOptions } from "../cli.js";
-import { cancelled, CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../exit.js";
-import { InboxApi, type Name, type Unmerged } from "../conflicts/inbox-api.js";
-import { plural, printable } from "../output.js";
-import { keyCommand } from "../resolve-command.js";
-import { bucketMeant, namesMeant, readableName } from "../table-names.js";
-import { readingBucket } from "../unknown-bucket.js";
+import { cancelled, CliError, exitCodes, notFoundError, usageError, type ExitCode } from "../../terminal/exit.js";
+import { InboxApi, type Unmerged } from "../conflicts/inbox-api.js";
+import type { Name } from "../../rest-client/table-names.js";
+import { plural, printable } from "../../terminal/output.js";
+import { keyCommand } from "../conflicts/resolve-command.js";
+import { bucketMeant, namesMeant, readableName } from "../../rest-client/table-names.js";
+import { readingBucket } from "../buckets/unknown-bucket.js";
 import { told } from "./data.js";
 import { withoutReadName } from "@kvorum/client/internal";
 
@@ -160,7 +161,7 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
 
 /** The deletes that `context` covers and that raced a value. Only the inbox shows them. */
 async function racedDeletes(inbox: InboxApi, name: Name, context: string): Promise<readonly SiblingView[]> {
-  const [conflict, { shownWith }] = await Promise.all([inbox.show(name), import("../shown.js")]);
+  const [conflict, { shownWith }] = await Promise.all([inbox.show(name), import("../conflicts/shown.js")]);
   const siblings = conflict.siblings.filter(({ deleted }) => deleted);
   return shownWith(context, { ...conflict, siblings })?.siblings ?? [];
 }
@@ -196,7 +197,7 @@ async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptio
 async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<readonly SiblingView[]> {
   const { context, pick } = options;
   if (context === undefined) return envelope.siblings;
-  const { shownWith } = await import("../shown.js");
+  const { shownWith } = await import("../conflicts/shown.js");
   const shown = shownWith(context, envelope);
   if (shown === undefined) throw usageError("the context is not valid: copy it exactly as kvorum get prints it");
   // If one of the versions that were shown is gone, the others have new numbers.
@@ -226,7 +227,7 @@ async function chosen(
   if (siblings.length === 1 && value === undefined && (pick === undefined || !hasDelete)) return "stands";
   if (pick !== undefined || value !== undefined) {
     if (context === undefined) {
-      const { confirmShown } = await import("../resolve-prompt.js");
+      const { confirmShown } = await import("../conflicts/resolve-prompt.js");
       if (!(await confirmShown(cli, envelope, questionOf(options, hasDelete)))) throw cancelled();
     }
     return pick === undefined

@@ -1,9 +1,9 @@
 /** `risk`: lists what could be lost right now, one line for each risk, or says in one line that there is none. */
 import type { Command } from "commander";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { asTyped } from "../examples.js";
-import { exitCodes } from "../exit.js";
-import { printable } from "../output.js";
+import { asTyped } from "../parsing/examples.js";
+import { exitCodes } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
 
 interface RiskOptions extends ClientOptions {
   readonly check?: boolean;

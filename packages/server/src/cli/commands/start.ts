@@ -11,10 +11,10 @@ import { settingNames, settingOf, settings, type RawSetting, type SettingName } 
 import { formatSize } from "../../config/size.js";
 import { typedPath } from "../../config/typed-text.js";
 import { addCommand, type Cli } from "../cli.js";
-import { exitCodes, type ExitCode } from "../exit.js";
-import { printable } from "../output.js";
-import { columns } from "../table.js";
-import { StopRequest } from "../stop-request.js";
+import { exitCodes, type ExitCode } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
+import { StopRequest } from "../../terminal/stop-request.js";
 
 export function addNodeCommands(program: Command, cli: Cli): void {
   const start = addSettings(addCommand(program, "start", "run one node in the foreground until SIGTERM"), settingNames)
@@ -122,8 +122,8 @@ async function logOf(cli: Cli, { logFormat: format, logLevel: level, name: node 
 
 /** Runs several members, each in a process of its own. @throws CliError if one of them does not start */
 async function serveInProcesses(cli: Cli, found: ResolvedConfig, stop: StopRequest): Promise<ExitCode> {
-  const { foundedFile, processPlans } = await import("../process-plans.js");
-  const { Supervisor } = await import("../supervisor.js");
+  const { foundedFile, processPlans } = await import("../processes/process-plans.js");
+  const { Supervisor } = await import("../processes/supervisor.js");
   const { data, name, logFormat, zone } = found.config;
   const log = await logOf(cli, found.config);
   const plans = processPlans(found, cli.io.env, availableParallelism());

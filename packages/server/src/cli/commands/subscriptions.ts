@@ -2,11 +2,11 @@
 import { durationText, shownNames } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { SubscriptionList, SubscriptionStatus } from "../../api/rest/subscriptions/schemas.js";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { usageError } from "../exit.js";
-import { formatTime, plural, printable } from "../output.js";
-import { columns } from "../table.js";
+import { usageError } from "../../terminal/exit.js";
+import { formatTime, plural, printable } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
 
 interface SubscriptionsOptions extends ClientOptions {
   readonly delete?: string;

@@ -3,10 +3,10 @@ import { isUtf8 } from "node:buffer";
 import { AT_RECORD, jsonProblem, sharedLimits, versionOfTag } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { savedText, utf16Of } from "../../config/typed-text.js";
-import type { KvorumApi, TransactionResult } from "../api.js";
+import type { KvorumApi, TransactionResult } from "../../rest-client/api.js";
 import { addClientCommand, addTimeoutOption, type Cli, type ClientOptions } from "../cli.js";
-import { CliError, oneLine, usageError } from "../exit.js";
-import { printable } from "../output.js";
+import { CliError, oneLine, usageError } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
 import { givenOrRead, withOwnKey } from "./data.js";
 
 const DRAWS_MAX = 16;

@@ -1,6 +1,6 @@
 /** Asks a person questions at a terminal. Answers are whole lines, so that the terminal itself offers its editing keys. */
 import { createInterface, type Interface } from "node:readline";
-import { widthOf, type Io } from "../io.js";
+import { widthOf, type Io } from "../../terminal/io.js";
 
 const ANSWER_COLUMNS = 6;
 

@@ -1,10 +1,10 @@
 /** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
 import { letterOf, nameOfVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";
-import { Differences } from "../differences.js";
-import { shortened } from "../documents.js";
-import { formatTime, plural, printable, type Colours } from "../output.js";
-import { memberOf, valuePreview } from "../sibling-view.js";
+import { Differences } from "./differences.js";
+import { shortened } from "./documents.js";
+import { formatTime, plural, printable, type Colours } from "../../terminal/output.js";
+import { memberOf, valuePreview } from "./sibling-view.js";
 import type { Conflict, Version } from "./inbox-api.js";
 
 const VALUE_CHARS_MAX = 2_000;

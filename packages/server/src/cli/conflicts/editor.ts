@@ -6,8 +6,8 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { quoted } from "@kvorum/core/checks";
-import { failedError } from "../exit.js";
-import type { Io } from "../io.js";
+import { failedError } from "../../terminal/exit.js";
+import type { Io } from "../../terminal/io.js";
 
 /** Opens `text` in the editor of `VISUAL` or `EDITOR`, and returns what was saved. */
 export async function edited(text: string, extension: string, env: Io["env"]): Promise<string> {

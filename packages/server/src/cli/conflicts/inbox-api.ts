@@ -2,20 +2,12 @@
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";
-import type { TableName } from "../../conflicts/table-items.js";
-import type { KvorumApi } from "../api.js";
-import type { SiblingView } from "../http/envelope.js";
-import { CliError } from "../exit.js";
-import { query, segment } from "../http/paths.js";
-import type { LeftOut } from "../waiting-list.js";
-
-export interface Name {
-  readonly bucket: string;
-  readonly key: string;
-  readonly sort?: string | undefined;
-  /** Of an item in a table. Requests need the stored names, in which numbers and bytes are not readable. */
-  readonly table?: TableName | undefined;
-}
+import type { KvorumApi } from "../../rest-client/api.js";
+import type { SiblingView } from "../../rest-client/envelope.js";
+import { CliError } from "../../terminal/exit.js";
+import { query, segment } from "../../rest-client/paths.js";
+import type { Name } from "../../rest-client/table-names.js";
+import type { LeftOut } from "./waiting-list.js";
 
 export interface Version extends SiblingView {
   /** This version deletes the key. */

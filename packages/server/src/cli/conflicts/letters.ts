@@ -1,6 +1,6 @@
 /** Versions are called A, B, C, as in the console. Each has a colour of its own, and none is the colour of an error. */
 import { letterOf } from "@kvorum/core/checks";
-import type { Colours } from "../output.js";
+import type { Colours } from "../../terminal/output.js";
 
 /**
  * The version that an answer names: `B`, and also `b` for the first four, whose small letters are no commands. Undefined for any other answer.

@@ -15,8 +15,8 @@ import {
   valueOfPart,
 } from "@kvorum/core/checks";
 import type { Json, MergeView, Part, PartValue, Picks, Row } from "@kvorum/core/checks";
-import type { Differences } from "../differences.js";
-import { columnsOf, formatTime, plural, printable } from "../output.js";
+import type { Differences } from "./differences.js";
+import { columnsOf, formatTime, plural, printable } from "../../terminal/output.js";
 import type { Version } from "./inbox-api.js";
 
 /** Of each kind. The editor has all. */

@@ -10,7 +10,7 @@ import {
   type Row,
 } from "@kvorum/core/checks";
 import { attributesProblem } from "../../conflicts/table-items.js";
-import { printable } from "../output.js";
+import { printable } from "../../terminal/output.js";
 import type { Answers } from "./answers.js";
 import { edited } from "./editor.js";
 import type { MergeDisplay } from "./merge-display.js";

@@ -3,18 +3,19 @@
  * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
  */
 import { answersOf, choiceOfDocument, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
-import { CliError, problemLine } from "../exit.js";
-import { ConnectionError } from "../http/connection-error.js";
-import type { KvorumApi } from "../api.js";
+import { CliError, problemLine } from "../../terminal/exit.js";
+import { ConnectionError } from "../../rest-client/connection-error.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
-import { widthOf } from "../io.js";
-import { coloursFor, formatTime, plural, printable, type Colours } from "../output.js";
-import { readableName } from "../table-names.js";
-import { tellLeftOut } from "../waiting-list.js";
+import { widthOf } from "../../terminal/io.js";
+import { coloursFor, formatTime, plural, printable, type Colours } from "../../terminal/output.js";
+import { readableName } from "../../rest-client/table-names.js";
+import { tellLeftOut } from "./waiting-list.js";
 import { Answers } from "./answers.js";
 import { dialogView, wholeVersions, writersOf } from "./compare.js";
 import { Resolving, numbersOf, type Chosen } from "./resolving.js";
-import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
+import { InboxApi, type Conflict, type PastDecision } from "./inbox-api.js";
+import type { Name } from "../../rest-client/table-names.js";
 import { versionNamed } from "./letters.js";
 import { MergeDisplay } from "./merge-display.js";
 

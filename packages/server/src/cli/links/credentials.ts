@@ -5,8 +5,8 @@ import { checkTls } from "@kvorum/client/internal/tls";
 import { tokenIdOf } from "@kvorum/core/checks";
 import { savedText } from "../../config/typed-text.js";
 import type { Cli } from "../cli.js";
-import { messageOf, usageError } from "../exit.js";
-import { readAll } from "../io.js";
+import { messageOf, usageError } from "../../terminal/exit.js";
+import { readAll } from "../../terminal/io.js";
 
 export interface LinkTokenOptions {
   readonly linkToken?: string;

@@ -2,9 +2,9 @@
 import type { LinkState, LinkStatus } from "@kvorum/core";
 import { durationText, narrowingText, shownNames } from "@kvorum/core/checks";
 import type { Cli } from "../cli.js";
-import { asTyped } from "../examples.js";
-import { plural, printable, type Colours } from "../output.js";
-import { columns } from "../table.js";
+import { asTyped } from "../parsing/examples.js";
+import { plural, printable, type Colours } from "../../terminal/output.js";
+import { columns } from "../../terminal/table.js";
 
 /** Reasons are too long for a column, so they follow the table. */
 export function linkTable({ colours, invocation }: Cli, links: readonly LinkStatus[]): string {

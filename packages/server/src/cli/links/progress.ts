@@ -1,8 +1,8 @@
 /** What `link wait` shows on stderr: a bar at a terminal, and otherwise a line from time to time. */
 import type { LinkStatus } from "@kvorum/core";
-import { barOf, progressBar, type ProgressBar } from "../import-export/progress.js";
+import { barOf, progressBar, type ProgressBar } from "../../terminal/progress.js";
 import type { Cli } from "../cli.js";
-import { plural, printable } from "../output.js";
+import { plural, printable } from "../../terminal/output.js";
 import { stateText } from "./link-text.js";
 
 const LINE_MS = 3_000;

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LinkStatus } from "@kvorum/core";
 import { quote } from "@kvorum/core/checks";
 import { formatDuration } from "../../config/duration.js";
-import type { KvorumApi } from "../api.js";
+import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli } from "../cli.js";
-import { CliError, failedError, problemError } from "../exit.js";
-import { ConnectionError } from "../http/connection-error.js";
+import { CliError, failedError, problemError } from "../../terminal/exit.js";
+import { ConnectionError } from "../../rest-client/connection-error.js";
 import { stateText } from "./link-text.js";
 import { SyncProgress } from "./progress.js";
 

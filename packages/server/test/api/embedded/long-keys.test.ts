@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { connect, json, resolvers, text } from "kvorum";
 import { limits } from "@kvorum/core";
 import { openFake } from "@kvorum/client/testing";
-import { keyPath } from "../../../src/cli/http/paths.js";
+import { keyPath } from "../../../src/rest-client/paths.js";
 import { useServedNodes } from "../../dynamodb/served.js";
 
 const served = useServedNodes();

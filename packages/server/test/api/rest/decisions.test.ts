@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Clock, Node } from "@kvorum/core";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
-import { KvorumApi } from "../../../src/cli/api.js";
+import { KvorumApi } from "../../../src/rest-client/api.js";
 import { runCli } from "../../cli/run-cli.js";
 import { serveRest, type Answer, type Harness } from "./harness.js";
 

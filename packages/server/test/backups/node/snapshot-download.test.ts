@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { HttpClient } from "../../../src/cli/http/http-client.js";
+import { HttpClient } from "../../../src/rest-client/http-client.js";
 import type { Snapshot } from "../../../src/backups/node/snapshot-port.js";
 import { open } from "../../../src/runtime/open.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import { formatTime } from "../../../src/cli/output.js";
+import { formatTime } from "../../../src/terminal/output.js";
 import { FolderStore } from "../../../src/backups/cluster/folder-store.js";
 import { memberOf, takeCutBackup } from "../../backups/cluster/memory-place.js";
 import { runCli } from "../run-cli.js";

@@ -8,7 +8,7 @@ import { fail, LINK_PROTOCOL, linkLimits, ok, openAccess } from "@kvorum/core";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
-import { ConnectionError } from "../../../src/cli/http/connection-error.js";
+import { ConnectionError } from "../../../src/rest-client/connection-error.js";
 import { endingOfError } from "../../../src/network/links/reasons.js";
 import { LinkTransport } from "../../../src/network/links/transport.js";
 import { issueAuthority, issueFor } from "../../../src/network/tls/issue.js";

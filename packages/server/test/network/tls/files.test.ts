@@ -8,7 +8,7 @@ import { connect } from "@kvorum/client";
 import { systemClock } from "@kvorum/client/internal";
 import * as x509 from "@peculiar/x509";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { readTls } from "../../../src/cli/tls.js";
+import { readTls } from "../../../src/cli/access/tls.js";
 import { Certificates } from "../../../src/network/tls/certificates.js";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };

@@ -1,0 +1,54 @@
+/** Indexes at the command line: `NAME=/path,/path` as users type it, and the state of a build in words. */
+import type { IndexSetting, IndexView } from "@kvorum/core";
+import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
+import { InvalidArgumentError } from "commander";
+import type { Cli } from "../cli.js";
+import { plural, printable } from "../../terminal/output.js";
+
+/** An index's name and its new setting; undefined removes the index. */
+export type IndexChange = readonly [name: string, index: IndexSetting | undefined];
+
+/** A parser for an option that can be repeated. */
+export function indexChanges(isLocal: boolean): (text: string, earlier?: readonly IndexChange[]) => IndexChange[] {
+  return (text, earlier = []) => {
+    const [, name, list] = /^\s*(.*?)\s*=\s*(.*?)\s*$/s.exec(text) ?? [];
+    if (name === undefined || list === undefined)
+      throw new InvalidArgumentError("It is NAME=PATHS, such as byOwner=/owner,/created, or NAME=none.");
+    const index = list === "none" ? undefined : { paths: list.split(/\s*,\s*/), ...(isLocal && { local: true }) };
+    const problem = indexNameProblem(name) ?? (index && indexSettingsProblem({ [name]: index }));
+    if (problem !== undefined) throw new InvalidArgumentError(`${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`);
+    return [...earlier, [name, index]];
+  };
+}
+
+/** The JSON Merge Patch of a bucket's indexes that makes these changes. */
+export function indexesPatch(changes: readonly IndexChange[]): object {
+  // Removals come first, so that one command can turn a local index into another kind.
+  const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
+  return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
+}
+
+export function buildText({ ready, progress, members }: IndexView): string {
+  if (ready) return "ready";
+  const silent = members.filter((member) => member.progress === null).map(({ node }) => node);
+  const built = `${Math.floor(progress * 100)} % built`;
+  return silent.length === 0 ? built : `${built}, no response from ${silent.join(", ")}`;
+}
+
+/** `of 20 documents, 20 with /owner, 3 with /due`; undefined if the bucket has none. */
+export function sampleText({ paths, sample }: IndexView): string | undefined {
+  if (sample === undefined || sample.documents === 0) return undefined;
+  const counts = paths.map((path, at) => `${sample.withPath[at]} with ${path}`);
+  return `of ${sample.isWhole ? "" : "the first "}${plural(sample.documents, "document")}, ${counts.join(", ")}`;
+}
+
+export function warnOfPaths(cli: Cli, { name, paths, sample }: IndexView): void {
+  if (sample === undefined || sample.documents === 0) return;
+  const unused = paths.filter((_, at) => sample.withPath[at] === 0);
+  const none = sample.isWhole ? "no document" : `none of the first ${plural(sample.documents, "document")}`;
+  for (const path of unused) cli.say(`warning: ${none} has a value at ${printable(path)} for the index ${name}`);
+  if (unused.length > 0)
+    cli.say(
+      "a path leads to a string, number or boolean: /address/city is a nested field, /tags/* each element of a list",
+    );
+}

@@ -1,0 +1,44 @@
+/** Tells a user who has given a table's name to a command that takes a bucket. */
+import { notOrderedText } from "@kvorum/core/checks";
+import type { KvorumApi } from "../../rest-client/api.js";
+import type { Cli } from "../cli.js";
+import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
+import { bucketOfTable } from "../../rest-client/table-names.js";
+import { tellIfUnknown, withBucketHint } from "./unknown-bucket.js";
+
+/** `missed`: the command has succeeded, but found no value. */
+export type Outcome = ExitCode | "missed" | void;
+
+/**
+ * Runs a command about one key, and tells if a table has the name of its bucket. It is only a hint, because a bucket may have
+ * that name too. A script's command that succeeds asks nothing more; at a terminal the question goes beside the work.
+ */
+export async function hintingAtTable(
+  cli: Cli,
+  api: KvorumApi,
+  name: string,
+  work: () => Promise<Outcome>,
+): Promise<ExitCode | void> {
+  const ask = (): Promise<string | undefined> => bucketOfTable(api, name).catch(() => undefined);
+  const asked = cli.io.stderr.isTTY === true ? ask() : undefined;
+  const hint = async (): Promise<boolean> => {
+    if ((await (asked ?? ask())) === undefined) return false;
+    cli.say(
+      `${name} is a table, but this command uses a bucket of that name: for the table's items, use DynamoDB's API, or ${cli.command("import")} and export with --table`,
+    );
+    return true;
+  };
+  const end = await work().catch(async (error: unknown) => {
+    if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0)) throw error;
+    if (!(await hint())) throw error.problem.status === 404 ? await withBucketHint(api, name, error) : error;
+    // The node advises to make the bucket ordered, which would not lead to the table's items.
+    const detail = error.problem.detail.replace(
+      notOrderedText(name),
+      `the bucket ${name} is not ordered, so it takes no --sort`,
+    );
+    throw new CliError(error.exit, { ...error.problem, detail });
+  });
+  const isMiss = end === "missed" || end === exitCodes.notFound;
+  if ((asked !== undefined || isMiss) && !(await hint()) && isMiss) await tellIfUnknown(cli, api, name);
+  return end === "missed" ? exitCodes.done : end;
+}

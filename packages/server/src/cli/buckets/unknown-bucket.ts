@@ -1,0 +1,67 @@
+/** A bucket need not be created, so a mistyped name looks like an empty bucket. The commands say so, and keep their exit codes (I1243). */
+import { bucketProblem, closest } from "@kvorum/core/checks";
+import type { KvorumApi } from "../../rest-client/api.js";
+import type { Cli, ClientOptions } from "../cli.js";
+import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
+
+interface BucketList {
+  readonly buckets: readonly { readonly name: string; readonly table?: string }[];
+  readonly partial?: boolean;
+}
+
+/** A hint is not worth a longer wait for a member that hangs. */
+const LIST_PATH = "/v1/buckets?timeout=500";
+
+/**
+ * Undefined if the bucket has keys or settings, or if that cannot be ruled out.
+ * `needsSimilar`: for a command that creates the bucket, where a new name is no mistake in itself.
+ */
+export async function unknownBucketText(
+  api: KvorumApi,
+  bucket: string,
+  needsSimilar = false,
+): Promise<string | undefined> {
+  if (bucketProblem(bucket) !== undefined) return undefined;
+  const list = await api.json<BucketList>(LIST_PATH).catch(() => undefined);
+  if (list?.buckets === undefined || list.partial === true) return undefined;
+  if (list.buckets.some(({ name, table }) => name === bucket || table === bucket)) return undefined;
+  const meant = closest(
+    bucket,
+    list.buckets.map(({ name, table }) => table ?? name),
+  );
+  if (meant === undefined && needsSimilar) return undefined;
+  const advice =
+    meant === undefined ? "kvorum buckets lists those with keys or settings" : `did you mean ${printable(meant)}?`;
+  return `no bucket ${printable(bucket)} is known; ${advice}`;
+}
+
+export async function tellIfUnknown(cli: Cli, api: KvorumApi, bucket: string, needsSimilar = false): Promise<void> {
+  const text = await unknownBucketText(api, bucket, needsSimilar);
+  if (text !== undefined) cli.say(text);
+}
+
+/** The error, with the hint on its line if a missing bucket may be its cause. */
+export async function withBucketHint(api: KvorumApi, bucket: string, error: unknown): Promise<unknown> {
+  if (!(error instanceof CliError) || (error.exit !== exitCodes.notFound && error.problem.status !== 400)) return error;
+  const text = await unknownBucketText(api, bucket);
+  if (text === undefined) return error;
+  return new CliError(error.exit, { ...error.problem, detail: `${error.problem.detail} (${text})` });
+}
+
+/** As `cli.client`, for a command that reads a bucket. */
+export function readingBucket(
+  cli: Cli,
+  options: ClientOptions,
+  bucket: string | undefined,
+  work: (api: KvorumApi) => Promise<ExitCode | void>,
+): Promise<void> {
+  if (bucket === undefined) return cli.client(options, work);
+  return cli.client(options, async (api) => {
+    const exit = await work(api).catch(async (error: unknown) => {
+      throw await withBucketHint(api, bucket, error);
+    });
+    await tellIfUnknown(cli, api, bucket);
+    return exit;
+  });
+}

@@ -1,0 +1,264 @@
+/**
+ * Shows versions one below the other at a terminal, so that their differences stand out: by fields for JSON, by lines for other text. Words that differ
+ * have their version's colour, or without colours a line of `^` below them.
+ */
+import { Comparer, isJsonObject, memberOf, printJson, sameJson, withPlainLineEnds } from "@kvorum/core/checks";
+import type { Json, MergeView, Part, PartValue, TextPart } from "@kvorum/core/checks";
+import { diffLines, diffWordsWithSpace } from "diff";
+import { colourOf } from "./letters.js";
+import { columnsOf, plural, printable, type Colours } from "../../terminal/output.js";
+
+export interface View {
+  readonly colours: Colours;
+  readonly width: number;
+  /** What the version at a place is called, such as `A` or `#1`. */
+  readonly label: (at: number) => string;
+  /** How the reader gets to see what was left out. */
+  readonly advice: string;
+}
+
+/** Equal lines around a difference. */
+const CONTEXT_LINES = 2;
+const FIELDS_MAX = 100;
+const EQUAL_FIELDS_MAX = 40;
+const CHANGES_MAX = 100;
+/** Of one version in one place. */
+const LINES_MAX = 40;
+/** Of a longer line only the differences are shown, with some characters around each. */
+const WHOLE_LINE_CHARS = 400;
+const CONTEXT_CHARS = 30;
+const LINE_CHARS_MAX = 1_500;
+const CHOICE_INDENT = " ".repeat(8);
+
+/** One for each conflict: its comparisons share a bound. */
+export class Differences {
+  readonly #comparer = new Comparer(diffWordsWithSpace);
+
+  constructor(readonly view: View) {}
+
+  marked(at: number): string {
+    const { colours, label } = this.view;
+    return colourOf(at, colours)(colours.bold(label(at)));
+  }
+
+  /** The fields that differ, and then the equal ones. */
+  fields(values: readonly Json[]): string {
+    const fields = fieldsOf(values, []);
+    const different = fields.filter(({ isSame }) => !isSame);
+    const same = fields.filter(({ isSame }) => isSame);
+    const count = `  ${plural(same.length, "field")} ${same.length === 1 ? "is" : "are"} the same`;
+    return [
+      ...different.slice(0, FIELDS_MAX).map((field) => this.#field(field)),
+      ...this.leftOut(different.length - FIELDS_MAX, "more differing field"),
+      ...(same.length > 0 ? [this.view.colours.dim(count)] : []),
+      ...same.slice(0, EQUAL_FIELDS_MAX).map(({ name, texts }) => this.plain(`${name}: ${texts[0]}`, "    ")),
+      ...this.leftOut(same.length - EQUAL_FIELDS_MAX, "more equal field"),
+    ].join("\n");
+  }
+
+  /** The name of a field, and below it its value in each version. */
+  #field({ name, texts }: Field): string {
+    const { bold, dim } = this.view.colours;
+    const lines = texts.map((text, at) =>
+      text === undefined
+        ? `    ${this.marked(at)}  ${dim("not there")}`
+        : this.#line(this.#comparer.parts(text, besideOf(texts, at)), "    ", at),
+    );
+    return [bold(this.plain(name, "  ")), ...lines].join("\n");
+  }
+
+  /** Two texts are shown as one, in which lines that only one has begin with its label. */
+  texts(stored: readonly string[]): string {
+    const texts = stored.map(withPlainLineEnds);
+    const forms = stored.map(formOf);
+    const notes =
+      new Set(forms).size === 1
+        ? []
+        : forms.map((form, at) => `  ${this.marked(at)}  ${this.view.colours.dim(`has ${form}`)}`);
+    const [first = "", second = ""] = texts;
+    if (texts.length > 2 || first === second) {
+      const isOne = texts.every((text) => text === first);
+      const shown = isOne
+        ? [this.view.colours.dim("  the lines are the same"), this.#block(first, first)]
+        : texts.map((text, at) => this.#block(text, besideOf(texts, at), at));
+      return [...notes, ...shown].join("\n");
+    }
+    const lines = first.split("\n").length + second.split("\n").length;
+    const changes = this.#comparer.changes(diffLines, first, second, lines);
+    const blocks = changes.slice(0, CHANGES_MAX).map(({ value, added, removed }, place) => {
+      const before = changes[place - 1];
+      const next = changes[place + 1];
+      if (removed) return this.#block(value, next?.added ? next.value : "", 0);
+      if (added) return this.#block(value, before?.removed ? before.value : "", 1);
+      return this.equal(value, before !== undefined, next !== undefined);
+    });
+    const left = changes.slice(CHANGES_MAX).filter(({ added, removed }) => added || removed);
+    return [...notes, ...blocks, ...this.leftOut(left.length, "more difference")].join("\n");
+  }
+
+  /** What a part of a merge was, and below it what the versions at `shown` have made of it. */
+  choices({ ancestor, values }: Part, kind: MergeView["kind"], shown: readonly number[]): string {
+    const { dim } = this.view.colours;
+    const texts = values.map((value) => value ?? undefined);
+    const nothing = dim(kind === "text" ? "no lines" : "not there");
+    const isNothing = (value: PartValue): value is null | "" => value === null || value === "";
+    const lines = shown.map((at) => {
+      const value = values[at] ?? null;
+      if (isNothing(value)) return `${CHOICE_INDENT}${this.marked(at)}  ${nothing}`;
+      return this.#block(value, ancestor ?? besideOf(texts, at), at, CHOICE_INDENT);
+    });
+    if (ancestor === undefined) return lines.join("\n");
+    const margin = `${CHOICE_INDENT}   `;
+    const was = isNothing(ancestor) ? margin + nothing : this.#block(ancestor, ancestor, undefined, margin);
+    return [`${margin.slice(5)}${dim("was")}  ${was.slice(margin.length)}`, ...lines].join("\n");
+  }
+
+  /** A line without marks. */
+  plain(text: string, indent: string): string {
+    return this.#line([{ text, differs: false }], indent);
+  }
+
+  /** Lines of one version. Of many, those are left out that precede the first difference. */
+  #block(text: string, beside: string, at?: number, indent = "  "): string {
+    const lines: TextPart[][] = [[]];
+    for (const { text: part, differs } of this.#comparer.parts(text.replace(/\n$/, ""), beside.replace(/\n$/, ""))) {
+      for (const [place, piece] of part.split("\n").entries()) {
+        if (place > 0) lines.push([]);
+        lines.at(-1)?.push({ text: piece, differs });
+      }
+    }
+    const firstDifferent = lines.findIndex((line) => line.some(({ differs }) => differs));
+    const from = lines.length > LINES_MAX ? Math.max(0, firstDifferent - CONTEXT_LINES) : 0;
+    return [
+      ...this.#gap(from),
+      ...lines.slice(from, from + LINES_MAX).map((line) => this.#line(line, indent, at)),
+      ...this.leftOut(lines.length - from - LINES_MAX, "more line"),
+    ].join("\n");
+  }
+
+  /** Equal lines. Only those next to a difference are shown. */
+  equal(
+    text: string,
+    followsOne: boolean,
+    precedesOne: boolean,
+    indent = " ".repeat(4 + this.view.label(0).length),
+  ): string {
+    const lines = text.replace(/\n$/, "").split("\n");
+    const before = followsOne ? lines.slice(0, CONTEXT_LINES) : [];
+    const after = precedesOne ? lines.slice(Math.max(before.length, lines.length - CONTEXT_LINES)) : [];
+    const shown = (line: string): string => this.plain(line, indent);
+    return [
+      ...before.map(shown),
+      ...this.#gap(lines.length - before.length - after.length, indent),
+      ...after.map(shown),
+    ].join("\n");
+  }
+
+  #gap(count: number, indent = "     "): string[] {
+    return count > 0 ? [this.view.colours.dim(`${indent}⋮ ${plural(count, "equal line")}`)] : [];
+  }
+
+  leftOut(count: number, what: string): string[] {
+    return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, what)}: ${this.view.advice}`)] : [];
+  }
+
+  /** One line, in as many rows as it needs. `at`: the version whose label it gets. */
+  #line(parts: readonly TextPart[], indent: string, at?: number): string {
+    const { colours, width, label } = this.view;
+    const head = at === undefined ? indent : `${indent}${this.marked(at)}  `;
+    const margin = " ".repeat(indent.length + (at === undefined ? 0 : label(at).length + 2));
+    const letters = excerpt(parts).flatMap(({ text, differs }) =>
+      Array.from(printable(text), (letter) => ({ text: letter, differs })),
+    );
+    const needsMarks = !colours.isColorSupported && letters.some(({ differs }) => !differs);
+    const colour = colourOf(at ?? 0, colours);
+    const rows = wrapped(letters, Math.max(20, width - margin.length)).flatMap((row, place) => {
+      const runs = joined(row);
+      const shown =
+        (place === 0 ? head : margin) +
+        runs.map(({ text, differs }) => (differs ? colour(colours.underline(text)) : text)).join("");
+      const marks = runs.map(({ text, differs }) => (differs ? "^" : " ").repeat(columnsOf(text))).join("");
+      return needsMarks && marks.includes("^") ? [shown, margin + marks.trimEnd()] : [shown];
+    });
+    return rows.join("\n");
+  }
+}
+
+interface Field {
+  readonly name: string;
+  /** Its JSON in each version that has it. */
+  readonly texts: readonly (string | undefined)[];
+  readonly isSame: boolean;
+}
+
+/** Where every version has an object, its fields are compared separately. */
+function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]): readonly Field[] {
+  const objects = values.every(isJsonObject) ? values : [];
+  const names = [...new Set(objects.flatMap((object) => Object.keys(object)))];
+  if (names.length > 0)
+    return names.flatMap((name) =>
+      fieldsOf(
+        objects.map((object) => memberOf(object, name)),
+        [...path, name],
+      ),
+    );
+  const texts = values.map((value) => (value === undefined ? undefined : printJson(value)));
+  return [{ name: path.join(".") || "the value", texts, isSame: values.every((value) => sameJson(value, values[0])) }];
+}
+
+/** A version is compared with the first one that differs from it. */
+function besideOf(texts: readonly (string | undefined)[], at: number): string {
+  return texts.find((text) => text !== undefined && text !== texts[at]) ?? "";
+}
+
+/** What a terminal does not show of a text. */
+function formOf(text: string): string {
+  const ends = Object.entries({ CRLF: /\r\n/, LF: /(?<!\r)\n/, CR: /\r(?!\n)/ }).filter(([, end]) => end.test(text));
+  const names = ends.map(([name]) => name).join(" and ") || "LF";
+  return `${text.startsWith("\ufeff") ? "a byte order mark, and " : ""}${names} line ends`;
+}
+
+function excerpt(parts: readonly TextPart[]): readonly TextPart[] {
+  if (parts.reduce((sum, { text }) => sum + text.length, 0) <= WHOLE_LINE_CHARS) return parts;
+  const shown: TextPart[] = [];
+  let room = LINE_CHARS_MAX;
+  for (const { text, differs } of parts) {
+    if (room <= 0) return [...shown, { text: " …", differs: false }];
+    const keep = differs || parts.length === 1 ? WHOLE_LINE_CHARS / 2 : CONTEXT_CHARS;
+    const short = text.length > 3 * keep ? `${text.slice(0, keep)} … ${text.slice(-keep)}` : text;
+    shown.push({ text: short.replace(/\p{Surrogate}/gu, ""), differs });
+    room -= short.length;
+  }
+  return shown;
+}
+
+/** Breaks after a space or a comma, if the second half of the row has one. */
+function wrapped(letters: readonly TextPart[], width: number): (readonly TextPart[])[] {
+  const rows = [];
+  let from = 0;
+  do {
+    let to = from;
+    let used = 0;
+    let gap = 0;
+    for (; to < letters.length; to++) {
+      const { text } = letters[to] as TextPart;
+      used += text < "\u0300" ? 1 : columnsOf(text);
+      if (used > width) break;
+      if ((text === " " || text === ",") && used > width / 2) gap = to + 1;
+    }
+    const end = to < letters.length && gap > 0 ? gap : to;
+    rows.push(letters.slice(from, end));
+    from = end;
+  } while (from < letters.length);
+  return rows;
+}
+
+function joined(letters: readonly TextPart[]): readonly TextPart[] {
+  const runs: { text: string; differs: boolean }[] = [];
+  for (const letter of letters) {
+    const last = runs.at(-1);
+    if (last?.differs === letter.differs) last.text += letter.text;
+    else runs.push({ ...letter });
+  }
+  return runs;
+}

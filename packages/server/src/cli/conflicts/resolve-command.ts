@@ -1,0 +1,44 @@
+/** Commands about a key that Kvorum prints, complete and ready to be pasted into a shell. */
+import { operands, quoted } from "@kvorum/core/checks";
+import type { Envelope } from "../../rest-client/envelope.js";
+import type { Cli, ClientOptions } from "../cli.js";
+import type { Name } from "../../rest-client/table-names.js";
+
+/** `way`: an option such as `--pick 1`; empty if the user has not seen the versions yet. */
+export function resolveCommand(
+  cli: Pick<Cli, "command">,
+  { context, ...named }: Name & Pick<Envelope, "context">,
+  way: string,
+  options: ClientOptions,
+): string {
+  const ways = [way, context === null ? "" : `--context ${quoted(context)}`];
+  return keyCommand(cli, "resolve", named, ways, options);
+}
+
+/** The dialog about the conflicts of a bucket or table, or of all. */
+export function walkCommand(cli: Pick<Cli, "command">, bucket: string | undefined, options: ClientOptions): string {
+  return [cli.command("resolve"), ...nodeOptions(options), ...(bucket === undefined ? [] : [operands(bucket)])].join(
+    " ",
+  );
+}
+
+/** `ways`: options of the command; empty ones are left out. */
+export function keyCommand(
+  cli: Pick<Cli, "command">,
+  name: string,
+  { bucket, key, sort = "" }: Name,
+  ways: readonly string[],
+  client: ClientOptions,
+): string {
+  // A shell would drop the NUL, and the command would change another key.
+  if ((key + sort).includes("\0")) return "# no argument can hold the NUL in this key: use the console";
+  const options = [...ways, sort === "" ? "" : `--sort ${quoted(sort)}`, ...nodeOptions(client)];
+  return [cli.command(name), ...options, operands(bucket, key)].filter((part) => part !== "").join(" ");
+}
+
+function nodeOptions({ url, tls }: ClientOptions): string[] {
+  return [
+    ...(url === undefined ? [] : [`--url ${quoted(url)}`]),
+    ...(tls === undefined ? [] : [`--tls ${quoted(tls)}`]),
+  ];
+}

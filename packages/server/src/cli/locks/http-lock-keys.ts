@@ -1,0 +1,127 @@
+/** The requests of a lock, over HTTP. */
+import { randomUUID } from "node:crypto";
+import type { LockKeys } from "@kvorum/client/internal";
+import { consistentCommand, entityTag, MERGE_PATCH_TYPE, versionOfTag } from "@kvorum/core/checks";
+import { ConnectionError } from "../../rest-client/connection-error.js";
+import { expect, problemOf } from "../../rest-client/replies.js";
+import { keyPath } from "../../rest-client/paths.js";
+import type { KvorumApi } from "../../rest-client/api.js";
+import { CliError, failedError, usageError } from "../../terminal/exit.js";
+import type { HttpReply, HttpRequest } from "../../rest-client/messages.js";
+import { tableNamed } from "../../rest-client/table-names.js";
+
+/** A node that is up answers a renewal by its timeout. After a silent one, time must be left to ask another. */
+const SILENCE_PER_TIMEOUT = 1.2;
+
+/** Makes the bucket consistent first, if it is not yet. */
+export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
+  await makeConsistent(api, bucket);
+  const { http, writer } = api;
+  const writing = (): Record<string, string> => ({
+    ...(writer !== undefined && { "kvorum-writer": encodeURIComponent(writer) }),
+    "idempotency-key": randomUUID(),
+    "kvorum-attempt": "1",
+  });
+  const headersOf = (ifVersion: string | undefined): Record<string, string> => ({
+    ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
+    ...writing(),
+  });
+  // Also leaves a node that may have got the request: a machine that is off refuses no connection.
+  const send = async (request: HttpRequest): Promise<HttpReply> => {
+    const { url } = http;
+    let reply: HttpReply;
+    try {
+      reply = await http.send(request);
+    } catch (error) {
+      closed.throwIfAborted();
+      const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
+      // A put could fail its condition because of its own first attempt. The lock tells those apart when it tries again.
+      if (!hasMoved || request.method === "PUT") throw error;
+      return await http.send(request);
+    }
+    return isTurnedAway(reply) && (await http.moveFrom(url)) ? http.send(request) : reply;
+  };
+  return {
+    closed,
+    async get(name, signal) {
+      const reply = expect(await unlessAborted(send({ method: "GET", path: keyPath(bucket, name) }), signal), 200, 404);
+      return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
+    },
+    async put(name, holder, { ifVersion, ttl, timeout }) {
+      // The bucket may have been deleted during the wait. It would take this write as an available one, and then no lock until the key expires.
+      if (ifVersion === undefined) await makeConsistent(api, bucket);
+      const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
+      const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
+      const silenceMs = timeout === undefined ? undefined : Math.ceil(timeout * SILENCE_PER_TIMEOUT);
+      const reply = expect(
+        await send({ method: "PUT", path, headers, body: Buffer.from(holder), silenceMs }),
+        204,
+        412,
+      );
+      return reply.status === 412 ? undefined : versionOf(reply);
+    },
+    async patch(name, json, ttl) {
+      await makeConsistent(api, bucket);
+      const headers = { ...writing(), "content-type": MERGE_PATCH_TYPE, "kvorum-ttl": String(ttl) };
+      const request = { method: "PATCH", path: keyPath(bucket, name), headers, body: Buffer.from(json) } as const;
+      const reply = expect(await send(request), 200);
+      return { holder: reply.body.toString(), version: versionOf(reply) };
+    },
+    async delete(name, ifVersion) {
+      const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
+      return expect(reply, 204, 412).status === 204;
+    },
+    // A proxy answers 502 or 504 for a node that is down.
+    isPassing: (error) => error instanceof ConnectionError || [429, 502, 503, 504].includes(statusOf(error)),
+    isFinal: (error) => [401, 403].includes(statusOf(error)),
+  };
+}
+
+function statusOf(error: unknown): number {
+  return error instanceof CliError ? (error.problem.status ?? 0) : 0;
+}
+
+/** Ends the wait for `work`, and ignores its result. Only for requests that cannot take the lock. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
+  // A token may lack the right to see settings. Then an answer without an ETag tells.
+  const config = await api.bucket(bucket).catch((error: unknown) => {
+    if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
+  });
+  if (config === undefined || config.consistency === "consistent") return;
+  const table = await tableNamed(api, bucket);
+  if (table !== undefined && table.hasNamesake !== true)
+    throw usageError(`${bucket} is a table, not a bucket: give --bucket another name, or leave it out`);
+  await api.setBucket(bucket, { consistency: "consistent" }).catch((error: unknown) => {
+    if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
+    const detail =
+      "the lock's bucket is not strongly consistent yet, and the token lacks the configure permission; an " +
+      `operator can run ${consistentCommand(bucket)}`;
+    throw new CliError(error.exit, { ...error.problem, detail });
+  });
+}
+
+/** A node that stops refuses requests until its last one has ended, which can take longer than a lock lasts. */
+function isTurnedAway(reply: HttpReply): boolean {
+  if (reply.status !== 503) return false;
+  const { type, effect } = problemOf(reply);
+  return type === "urn:kvorum:stopping" && effect !== "unknown";
+}
+
+function versionOf({ headers: { etag } }: HttpReply): string {
+  if (etag !== undefined) return versionOfTag(etag);
+  throw failedError(
+    "kind-fixed",
+    "Not consistent",
+    "the lock's bucket is not strongly consistent; kvorum bucket NAME --consistent converts an empty bucket",
+  );
+}

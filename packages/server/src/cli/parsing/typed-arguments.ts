@@ -1,0 +1,51 @@
+/** Reads the arguments of all commands as people type them, and refuses those that have not arrived whole. */
+import { isUtf8 } from "node:buffer";
+import { readFileSync } from "node:fs";
+import type { Argument, Command, Option } from "commander";
+import { typedPath } from "../../config/typed-text.js";
+import { usageError } from "../../terminal/exit.js";
+import type { Io } from "../../terminal/io.js";
+
+const PATH = /[<[](dir|file|path|place|folder)[>\]]/;
+
+/** Words of a fixed list may have capitals, and paths a `~`. */
+export function takeAsTyped(command: Command, { env }: Io): void {
+  for (const each of [...command.options, ...command.registeredArguments]) {
+    const form = "flags" in each ? each.flags : `<${each.name()}>`;
+    if (each.argChoices !== undefined || form.endsWith("<replies>")) first(each, (text) => text.trim().toLowerCase());
+    else if (PATH.test(form) && !each.variadic) first(each, (text) => typedPath(text, env["HOME"] || undefined));
+  }
+}
+
+function first(target: Option | Argument, tidy: (text: string) => string): void {
+  const parse = target.parseArg?.bind(target);
+  target.argParser((text: string, before: unknown) => (parse === undefined ? tidy(text) : parse(tidy(text), before)));
+}
+
+/**
+ * Node.js turns bytes that are not UTF-8 into U+FFFD, so that two keys would become one. That character may also be meant: only the bytes tell.
+ * Where these are unknown, `put` refuses it, and other commands can still reach a key that has it.
+ * @throws CliError
+ */
+export function refuseDamaged(args: readonly string[], io: Io): void {
+  const suspects = [...args.keys()].filter((at) => args[at]?.includes("\ufffd"));
+  if (suspects.length === 0) return;
+  const bytes = io.argumentBytes?.()?.slice(-args.length);
+  const at = suspects.find((each) => (bytes === undefined ? args[0] === "put" : !isUtf8(bytes[each] as Buffer)));
+  if (at === undefined) return;
+  const what = bytes === undefined ? "has U+FFFD, which stands for bytes that are not UTF-8" : "is not UTF-8";
+  throw usageError(
+    `the argument ${JSON.stringify(args[at]?.slice(0, 80))} ${what}: convert it with iconv, or give a value on stdin`,
+  );
+}
+
+/** The arguments of this process as Linux got them. Undefined on other systems, and under npx, which has decoded them already. */
+export function argumentBytes(): readonly Buffer[] | undefined {
+  if (/^\W?kvorum\b/.test(process.env["npm_lifecycle_script"] ?? "")) return undefined;
+  try {
+    const all = readFileSync("/proc/self/cmdline", "latin1").split("\0").slice(0, -1);
+    return all.length < process.argv.length ? undefined : all.map((each) => Buffer.from(each, "latin1"));
+  } catch {
+    return undefined;
+  }
+}

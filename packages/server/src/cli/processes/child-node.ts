@@ -1,0 +1,112 @@
+/** A child process that runs `kvorum start`: one node of `kvorum dev`, or of `kvorum start --processes`. */
+import { spawn, type ChildProcessByStdio } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Readable, Writable } from "node:stream";
+import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
+
+/** Each node on this machine has its ports this far above those of the one before. */
+export const PORTS_PER_NODE = 10;
+export const PORT_MAX = 65_535;
+
+export interface ChildNodePlan {
+  readonly name: string;
+  readonly http: string;
+  readonly peer: string;
+  readonly dynamodb?: string;
+  /** Arguments of `kvorum start`. */
+  readonly args: readonly string[];
+}
+
+export interface ChildNodeProcess {
+  readonly command: string;
+  /** They precede the arguments of the plan. */
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** How a node's process ended. */
+export interface ChildNodeEnd {
+  readonly how: string;
+  /** Null if a signal ended the process, or if it could not be started. */
+  readonly code: number | null;
+  /** The last line that the process wrote to stderr, which usually says why it ended. */
+  readonly lastWords: string;
+}
+
+export class ChildNode {
+  /** Resolves with the `ready` line of the process, when it has printed it. */
+  readonly ready: Promise<string>;
+  /** Resolves when the process has ended, for any reason. */
+  readonly ended: Promise<ChildNodeEnd>;
+  readonly #child: ChildProcessByStdio<Writable, Readable, Readable>;
+  #lastWords = "";
+
+  constructor(
+    readonly plan: ChildNodePlan,
+    node: ChildNodeProcess,
+    /** Called for each line that the process prints, except `ready`. */
+    onLine: (line: string) => void,
+  ) {
+    this.#child = spawn(node.command, [...node.args, ...plan.args], {
+      env: node.env as NodeJS.ProcessEnv,
+      stdio: ["pipe", "pipe", "pipe"],
+      // In a process group of its own. Otherwise Ctrl-C would reach the node directly, in addition to what this process
+      // tells it.
+      detached: true,
+    });
+    this.#child.stdin.on("error", () => undefined);
+    let announce: (line: string) => void;
+    this.ready = new Promise((resolve) => (announce = resolve));
+    createInterface({ input: this.#child.stdout }).on("line", (line) => {
+      if (line.startsWith("ready")) announce(line);
+      else onLine(line);
+    });
+    createInterface({ input: this.#child.stderr }).on("line", (line) => {
+      this.#lastWords = line;
+      onLine(line);
+    });
+    this.ended = new Promise((resolve) => {
+      this.#child.on("error", (error) => resolve({ how: "not started", code: null, lastWords: error.message }));
+      this.#child.on("close", (code, signal) => {
+        resolve({ how: signal ?? `exit code ${code ?? "unknown"}`, code, lastWords: this.#lastWords });
+      });
+    });
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  /**
+   * Lets the node stop cleanly, if it runs with `--exit-with-parent`. Unlike a signal, this does no harm if the node was
+   * told to stop already, as systemd tells all processes of a service: a second signal would end the node at once.
+   */
+  stop(): void {
+    this.#child.stdin.end();
+  }
+
+  kill(signal: "SIGTERM" | "SIGKILL"): void {
+    this.#child.kill(signal);
+  }
+}
+
+/**
+ * The members through which the node at `index` joins, of all that one command runs. Before there is a cluster, the first
+ * one founds it; afterwards no node does, also if it has lost its folder.
+ */
+export function seedsAmong(peers: readonly string[], index: number, isFounded: boolean): readonly string[] {
+  if (isFounded) return peers.filter((_, other) => other !== index);
+  return index === 0 ? [] : peers.slice(0, 1);
+}
+
+/** Whether the node ended for a reason that another start cannot mend: its arguments, or its data folder. */
+export function isForGood({ code }: ChildNodeEnd): boolean {
+  return code === exitCodes.usage || code === exitCodes.storage;
+}
+
+/** The error for a node whose end also ends the command that started it. Its exit code tells whether another start may help. */
+export function nodeFailed(name: string, when: string, end: ChildNodeEnd): CliError {
+  const exit: ExitCode = isForGood(end) ? (end.code as ExitCode) : exitCodes.failed;
+  const detail = `${name} ended${when}: ${end.lastWords || end.how}`;
+  return new CliError(exit, { type: "urn:kvorum:node-failed", title: "A node did not start", detail });
+}

@@ -1,0 +1,61 @@
+/**
+ * Finds out when the nodes of `kvorum dev` work as one cluster. Each node already prints `ready` when it accepts
+ * requests, possibly before it has found the others.
+ */
+// Not the global, nor that of `timers/promises`: a test that starts a cluster may have faked these.
+import { setTimeout } from "node:timers";
+import { KvorumApi } from "../../rest-client/api.js";
+import { HttpClient } from "../../rest-client/http-client.js";
+import type { Io } from "../../terminal/io.js";
+import { rememberMembers } from "../cluster/known-members.js";
+
+const POLL_MS = 50;
+const SILENCE_MS = 5_000;
+
+/**
+ * Returns true when the node at each URL considers the cluster settled and can read with a quorum, and false after
+ * `patienceMs`. With `env`, the user's later commands know the members.
+ */
+export async function untilServing(
+  urls: readonly string[],
+  patienceMs: number,
+  token?: string,
+  env?: Io["env"],
+): Promise<boolean> {
+  const endMs = performance.now() + patienceMs;
+  const serving = await Promise.all(urls.map((url) => untilOneServes(url, urls.length, endMs, { token, env })));
+  return serving.every(Boolean);
+}
+
+async function untilOneServes(
+  url: string,
+  count: number,
+  endMs: number,
+  { token, env }: { readonly token: string | undefined; readonly env: Io["env"] | undefined },
+): Promise<boolean> {
+  const http = new HttpClient(url, { connections: 1, silenceMs: SILENCE_MS, token });
+  try {
+    while (performance.now() < endMs) {
+      if (await serves(new KvorumApi(http), count, env)) return true;
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+    return false;
+  } finally {
+    http.close();
+  }
+}
+
+async function serves(api: KvorumApi, count: number, env: Io["env"] | undefined): Promise<boolean> {
+  try {
+    const cluster = await api.cluster();
+    const { settled, members } = cluster;
+    if (!settled || members.filter(({ status }) => status === "up").length < count) return false;
+    // Any key will do: an answer that it has no value also shows that a quorum replied.
+    await api.envelope("dev", "ready");
+    // If one of them is stopped later, commands ask the others.
+    if (env !== undefined) rememberMembers(env, api.http.url, cluster);
+    return true;
+  } catch {
+    return false;
+  }
+}

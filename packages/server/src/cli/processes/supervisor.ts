@@ -1,0 +1,107 @@
+/** `start --processes`: runs several members as child processes, starts those again that crash, and stops all together (decision 40). */
+import { writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Log } from "@kvorum/core";
+import { hasLeft } from "../../storage/data-folder/left.js";
+import { keepOwner } from "../../storage/data-folder/owner.js";
+import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
+import { ChildNode, isForGood, nodeFailed } from "./child-node.js";
+import type { Cli } from "../cli.js";
+import { exitCodes, type ExitCode } from "../../terminal/exit.js";
+import { printable } from "../../terminal/output.js";
+import type { ProcessPlan } from "./process-plans.js";
+import type { StopRequest } from "../../terminal/stop-request.js";
+
+export interface SupervisorOptions {
+  readonly plans: readonly ProcessPlan[];
+  /** Created when all members have been ready. */
+  readonly foundedFile: string;
+  /** For what the supervisor itself reports, in the same format as the members' logs. */
+  readonly log: Log;
+  /** The members' log lines are JSON, with their names. Lines of text get the name in front. */
+  readonly isJson: boolean;
+  readonly stop: StopRequest;
+}
+
+/** The pause before a member is started again. It doubles with each crash, until the member has run for a while. */
+const PAUSE_MS = 1_000;
+const PAUSE_MAX_MS = 30_000;
+const STEADY_MS = 60_000;
+
+export class Supervisor {
+  readonly #cli: Cli;
+  readonly #options: SupervisorOptions;
+  readonly #running = new Map<string, ChildNode>();
+  /** What each member said when it was ready for the first time. */
+  readonly #ready = new Map<string, string>();
+  #isStopping = false;
+
+  constructor(cli: Cli, options: SupervisorOptions) {
+    this.#cli = cli;
+    this.#options = options;
+    void options.stop.requested.then(() => (this.#isStopping = true));
+  }
+
+  /**
+   * Runs until the command is told to stop, or until all members have left their cluster. Returns "done" if all of them
+   * stopped cleanly.
+   * @throws CliError if a member did not start, or ended for a reason that another start cannot mend; the others are stopped first
+   */
+  async run(): Promise<ExitCode> {
+    const { plans, stop } = this.#options;
+    let areClean = true;
+    try {
+      await Promise.race([Promise.all(plans.map((plan) => this.#keep(plan))), stop.requested]);
+    } finally {
+      this.#isStopping = true;
+      const nodes = [...this.#running.values()];
+      for (const node of nodes) node.stop();
+      // Without a deadline: only the program that sent the signal knows how long a clean stop may take.
+      const ends = await Promise.all(nodes.map(({ ended }) => ended));
+      areClean = ends.every(({ code }) => code === exitCodes.done);
+    }
+    return areClean ? exitCodes.done : exitCodes.failed;
+  }
+
+  /** Runs one member, and starts it again whenever it ends, except after it has left its cluster. */
+  async #keep(plan: ProcessPlan): Promise<void> {
+    const { name, data } = plan;
+    const { log, stop } = this.#options;
+    let pauseMs = PAUSE_MS;
+    while (!this.#isStopping) {
+      const startedMs = performance.now();
+      const end = await this.#start(plan).ended;
+      if (this.#isStopping) return;
+      this.#running.delete(name);
+      if (hasLeft(data))
+        return log("info", "member has left the cluster; its data directory can be deleted", { member: name, data });
+      if (!this.#ready.has(name)) throw nodeFailed(name, " before it was ready", end);
+      if (isForGood(end)) throw nodeFailed(name, "", end);
+      if (performance.now() - startedMs >= STEADY_MS) pauseMs = PAUSE_MS;
+      log("warn", "member ended; it starts again", { member: name, how: end.how, inMs: pauseMs });
+      await Promise.race([sleep(pauseMs), stop.requested]);
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+    }
+  }
+
+  #start(plan: ProcessPlan): ChildNode {
+    const [command, ...args] = this.#cli.services.startCommand;
+    const program = { command, args: [...args, "--exit-with-parent"], env: plan.env };
+    const node = new ChildNode(plan, program, (line) => {
+      this.#cli.say(this.#options.isJson ? line : `${plan.name} | ${printable(line)}`);
+    });
+    this.#running.set(plan.name, node);
+    void node.ready.then((line) => this.#isUp(plan.name, `${line.replace(/^ready /, "")} pid ${node.pid}`));
+    return node;
+  }
+
+  #isUp(name: string, about: string): void {
+    const { plans, foundedFile, log } = this.#options;
+    if (this.#ready.has(name)) return log("info", "member is ready again", { member: name, about });
+    this.#ready.set(name, about);
+    if (this.#ready.size < plans.length) return;
+    writeFileSync(foundedFile, "", PRIVATE_FILE);
+    keepOwner(foundedFile);
+    void this.#cli.print(`ready ${plans.map((plan) => this.#ready.get(plan.name)).join(", ")}\n`);
+  }
+}

@@ -1,0 +1,20 @@
+/** All keys of a bucket, or all items of an ordered one, one page after another. */
+import type { ItemKey } from "@kvorum/client";
+import { limits } from "@kvorum/core/checks";
+import type { KvorumApi } from "../rest-client/api.js";
+import type { BulkBucket } from "./store.js";
+
+/** @throws CliError if a page cannot be read: the keys that were returned before are then not the whole list. */
+export async function* allKeys(
+  api: KvorumApi,
+  bucket: Pick<BulkBucket, "name" | "isOrdered">,
+  prefix?: string,
+): AsyncGenerator<ItemKey> {
+  const items = bucket.isOrdered || undefined;
+  let cursor: string | null = null;
+  do {
+    const page = await api.keys(bucket.name, { prefix, items, limit: limits.listLimitDefault, cursor });
+    yield* page.keys.map((key, at) => ({ key, sort: page.sorts?.[at] }));
+    cursor = page.cursor;
+  } while (cursor !== null);
+}

@@ -1,0 +1,93 @@
+/** The settings of the bucket that an import fills. A token may lack the right to read them, which matters only if the input has settings or siblings. */
+import { nodeText } from "@kvorum/client/internal";
+import { notOrderedText } from "@kvorum/core/checks";
+import { isDeepStrictEqual } from "node:util";
+import { RuleCheck, type BucketChange, type BucketConfig } from "@kvorum/core";
+import type { KvorumApi } from "../rest-client/api.js";
+import { messageOf } from "../terminal/exit.js";
+import type { LazyBody } from "../rest-client/messages.js";
+import type { SourceItem } from "./entry.js";
+
+export class ImportedBucket {
+  isConsistent = false;
+  isOrdered = false;
+  /** False if the token may not read the settings. */
+  #isKindKnown = false;
+  #config: Promise<BucketConfig> | undefined;
+  #merging: Pick<BucketConfig, "merge" | "conflicts"> | undefined;
+  readonly #ruleCheck = new RuleCheck(nodeText);
+
+  constructor(
+    readonly api: KvorumApi,
+    readonly name: string,
+    readonly takesSettings: boolean,
+    readonly onNote: (note: string) => void,
+    readonly onWarning: (text: string) => void,
+  ) {}
+
+  async learnKind(): Promise<void> {
+    const config = await this.api.bucket(this.name).catch(() => undefined);
+    if (config !== undefined) this.#learn(config);
+  }
+
+  /**
+   * Why the bucket refuses an entry with a sort key; undefined if it may take it.
+   * @throws Error unless `hasOthers`, because an input with such entries alone would give that reason for each.
+   */
+  sortProblem(hasOthers: boolean): string | undefined {
+    if (!this.#isKindKnown || this.isOrdered) return undefined;
+    if (!hasOthers) throw new Error(`the input has sort keys, and ${notOrderedText(this.name)}`);
+    return `has a sort key, and ${notOrderedText(this.name)}`;
+  }
+
+  /** Warns about merge rules that do not apply to the item's value. A file is checked when it is read. */
+  checked(item: SourceItem): SourceItem {
+    const { entry } = item;
+    const merging = this.#merging;
+    if (entry === undefined || merging?.merge === undefined) return item;
+    const { value, contentType } = entry;
+    const check = <Body extends Uint8Array | LazyBody>(body: Body): Body => {
+      const written = () => (body instanceof Uint8Array ? { value: body, contentType } : undefined);
+      for (const { text, isNew } of this.#ruleCheck.warnings(this.name, merging, written))
+        if (isNew) this.onWarning(text);
+      return body;
+    };
+    if (typeof value === "function")
+      return { progress: item.progress, entry: { ...entry, value: async () => check(await value()) } };
+    check(value);
+    return item;
+  }
+
+  #learn({ consistency, ordered = false, merge, conflicts }: BucketConfig): void {
+    this.#merging = { merge, conflicts };
+    this.isConsistent = consistency === "consistent";
+    this.isOrdered = ordered;
+    this.#isKindKnown = true;
+  }
+
+  /** Why the bucket would keep only one of several siblings; undefined if it keeps all. */
+  async siblingsProblem(): Promise<string | undefined> {
+    if (this.isConsistent) return "it is consistent";
+    const { conflicts } = await (this.#config ??= this.api.bucket(this.name));
+    return conflicts === "lww" ? 'its setting "conflicts" is lww' : undefined;
+  }
+
+  /** Changes only what differs, so that a second import needs no right to configure. */
+  async configure(settings: BucketChange): Promise<void> {
+    if (!this.takesSettings) return;
+    try {
+      const now = new Map<string, unknown>(Object.entries(await this.api.bucket(this.name)));
+      const changes = Object.entries(settings).filter(
+        ([name, value]) => !isDeepStrictEqual(now.get(name) ?? null, value),
+      );
+      if (changes.length === 0) return;
+      const change = Object.fromEntries(changes);
+      this.#config = this.api.submit<BucketConfig>("PUT", `/v1/buckets/${encodeURIComponent(this.name)}`, change);
+      this.#learn(await this.#config);
+      this.onNote(`settings: ${JSON.stringify(change)}`);
+    } catch (error) {
+      const advice = "--no-settings imports without them";
+      throw new Error(`the export's settings cannot be applied: ${messageOf(error)}; ${advice}`, { cause: error });
+    }
+  }
+}

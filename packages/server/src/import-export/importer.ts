@@ -1,0 +1,237 @@
+/** Stores many entries at the same time, and reports each that is not stored. */
+import { KvorumError, WriteWindow } from "@kvorum/client/internal";
+import { limits } from "@kvorum/core/checks";
+import { CliError, messageOf, problemLine } from "../terminal/exit.js";
+import { ConnectionError } from "../rest-client/connection-error.js";
+import {
+  itemOf,
+  shownItem,
+  versionsOf,
+  type ImportEntry,
+  type ImportSource,
+  type Rejected,
+  type SourceItem,
+} from "./entry.js";
+import type { ImportedBucket } from "./imported-bucket.js";
+import { KeyCount } from "./key-count.js";
+import { eachAtOnce } from "./pool.js";
+import { isOtherCluster } from "./same-cluster.js";
+import type { BulkStore, Gathering } from "./store.js";
+
+export interface ImportOptions {
+  /** Undefined: as many at once as suits the store. */
+  readonly concurrency?: number | undefined;
+  /**
+   * Write without reading the key's context first. This halves the requests, but an existing value stays as a sibling
+   * of the new one.
+   */
+  readonly blind: boolean;
+  /** Applies settings, and knows whether siblings can be stored. */
+  readonly bucket?: ImportedBucket;
+  readonly onProgress?: (done: number, summary: ImportSummary) => void;
+}
+
+export interface ImportSummary {
+  /** Different keys. While the import runs, a repeated key still counts each time. */
+  stored: number;
+  /** Entries that were stored under the key of an earlier one. */
+  repeated: number;
+  /** Values that were left out because their time is over. */
+  expired: number;
+  /** The size of all stored values together. */
+  bytes: number;
+  retries: number;
+  readonly skipped: Rejected[];
+  /** Values above the server's size limit. */
+  readonly tooLarge: Rejected[];
+  readonly failed: Rejected[];
+  /** Why the import stopped before its end. Undefined if every entry was tried. */
+  stopped?: string;
+}
+
+/**
+ * Stores all entries of `source`. An entry that cannot be stored does not end the import: the summary lists it with the
+ * reason.
+ */
+export async function importAll(
+  store: BulkStore,
+  source: ImportSource,
+  options: ImportOptions,
+): Promise<ImportSummary> {
+  const summary: ImportSummary = {
+    stored: 0,
+    repeated: 0,
+    expired: 0,
+    bytes: 0,
+    retries: 0,
+    skipped: [],
+    tooLarge: [],
+    failed: [],
+  };
+  const importer = new Importer(store, options, summary);
+  const handle = async ({ entry, rejected, progress }: SourceItem): Promise<void> => {
+    if (entry !== undefined) await importer.store(entry);
+    else if (rejected !== undefined) (rejected.kind === "skipped" ? summary.skipped : summary.failed).push(rejected);
+    options.onProgress?.(progress, summary);
+  };
+  // Who limits the keys that are written at the same time wants single writes.
+  const gathering = options.concurrency === undefined ? store.gather(importer.ended) : undefined;
+  try {
+    const alone = leftBy(gathering, source, importer);
+    await eachAtOnce(alone, options.concurrency ?? store.width, handle, ({ entry }) =>
+      entry ? identityOf(entry) : "",
+    );
+    await gathering?.end();
+    if (importer.gone !== undefined) throw importer.gone;
+  } catch (error) {
+    await gathering?.end();
+    summary.stopped = error instanceof CliError ? problemLine(error.problem) : messageOf(error);
+  }
+  summary.retries = store.retries;
+  summary.repeated = summary.stored - importer.keys.end();
+  summary.stored -= summary.repeated;
+  return summary;
+}
+
+/** Gathers what can be written together, and returns the other items. */
+async function* leftBy(
+  gathering: Gathering | undefined,
+  source: ImportSource,
+  importer: Importer,
+): AsyncGenerator<SourceItem> {
+  const { options, summary } = importer;
+  let hasUnsorted = false;
+  for await (const items of source) {
+    hasUnsorted ||= items.some(({ entry }) => entry !== undefined && entry.sort === undefined);
+    let gathered = 0;
+    for (const given of items) {
+      const item = options.bucket?.checked(given) ?? given;
+      const { entry, settings } = item;
+      if (settings !== undefined) await options.bucket?.configure(settings);
+      const problem = entry?.sort === undefined ? undefined : options.bucket?.sortProblem(hasUnsorted);
+      if (problem !== undefined) {
+        yield { ...itemOf(problem, item.line ?? 0), progress: item.progress };
+        continue;
+      }
+      // A gathered value would overtake an earlier one of its key that still waits.
+      if (
+        entry !== undefined &&
+        !importer.alone.has(identityOf(entry)) &&
+        gathering?.take(entry, options.blind) === true
+      ) {
+        gathered += item.progress;
+        continue;
+      }
+      if (entry !== undefined) importer.alone.set(identityOf(entry), entry);
+      yield item;
+    }
+    if (gathered > 0) options.onProgress?.(gathered, summary);
+    await gathering?.settled();
+    if (importer.gone !== undefined) return;
+  }
+}
+
+class Importer {
+  /** The error that showed that the cluster can't be reached. */
+  gone: unknown;
+  readonly keys = new KeyCount();
+  /** The last entry of each key that is being written alone. */
+  readonly alone = new Map<string, ImportEntry>();
+  /**
+   * The size of the smallest value that the server has refused as too large. Values of at least this size are not sent
+   * any more.
+   */
+  #refusedBytes = Number.POSITIVE_INFINITY;
+  /**
+   * Limits the bytes that are sent at the same time: otherwise large values would delay each other until they time out.
+   */
+  readonly #window = new WriteWindow(limits.clientBatchBytesMax);
+
+  constructor(
+    readonly to: BulkStore,
+    readonly options: ImportOptions,
+    readonly summary: ImportSummary,
+  ) {}
+
+  /**
+   * @throws Error if the cluster cannot be reached: this ends the import, because all further entries would fail as
+   * well.
+   */
+  async store(entry: ImportEntry): Promise<void> {
+    if (this.gone !== undefined) throw this.gone;
+    try {
+      await this.#window.write(sizeOf(entry), () => this.#write(entry));
+    } catch (error) {
+      if (isGone(error)) throw error;
+    }
+  }
+
+  async #write(entry: ImportEntry): Promise<void> {
+    try {
+      const live = this.#withoutExpired(entry);
+      if (live === undefined) return;
+      if (live.bytes >= this.#refusedBytes) return this.#tooLarge(live);
+      const problem = live.later && (await this.options.bucket?.siblingsProblem());
+      if (problem !== undefined) throw new Error(`has siblings, of which this bucket would keep one: ${problem}`);
+      await this.to.write(live, this.options.blind);
+      this.ended(live, undefined);
+    } catch (error) {
+      this.ended(entry, error);
+      // The window must see the failure, or it would count it as a delayed answer.
+      throw error;
+    } finally {
+      if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
+    }
+  }
+
+  /** Writing a value that has expired would remove the key's live value. */
+  #withoutExpired(entry: ImportEntry): ImportEntry | undefined {
+    if (entry.later === undefined && typeof entry.expires !== "number") return entry;
+    const versions = versionsOf(entry);
+    const live = versions.filter(({ expires }) => (expires ?? Infinity) > Date.now());
+    this.summary.expired += versions.length - live.length;
+    const [first, ...later] = live;
+    return first && { ...first, later: later.length === 0 ? undefined : later };
+  }
+
+  readonly ended = (entry: ImportEntry, error: unknown): void => {
+    if (error === undefined) {
+      this.summary.stored++;
+      this.keys.add(identityOf(entry));
+      this.summary.bytes += sizeOf(entry);
+      return;
+    }
+    if (isTooLarge(error)) return this.#tooLarge(entry);
+    const reason = error instanceof CliError ? problemLine(error.problem) : messageOf(error);
+    this.summary.failed.push({ where: shownItem(entry), reason, kind: "failed" });
+    if (isGone(error)) this.gone ??= error;
+  };
+
+  #tooLarge(entry: ImportEntry): void {
+    // Siblings may be refused for their sum, which says nothing about smaller values.
+    const bytes = sizeOf(entry);
+    this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
+    const reason = `${bytes} bytes exceed the server's limit`;
+    this.summary.tooLarge.push({ where: shownItem(entry), reason, kind: "failed" });
+  }
+}
+
+function sizeOf({ bytes, later }: ImportEntry): number {
+  return later?.reduce((sum, version) => sum + version.bytes, bytes) ?? bytes;
+}
+
+/** Equal for entries that replace each other. No key has a lone surrogate. */
+function identityOf({ key, sort = "" }: ImportEntry): string {
+  return sort === "" ? key : `${key}\ud800${sort}`;
+}
+
+function isTooLarge(error: unknown): boolean {
+  if (error instanceof KvorumError) return error.code === "too-large";
+  return error instanceof CliError && error.problem.status === 413;
+}
+
+/** There was not even a connection, or another cluster answers. */
+function isGone(error: unknown): boolean {
+  if (error instanceof KvorumError) return error.code === "unreachable" || error.code === "cluster-changed";
+  return isOtherCluster(error) || (error instanceof ConnectionError && error.effect === "none");
+}

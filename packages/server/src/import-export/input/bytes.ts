@@ -1,0 +1,87 @@
+/** The bytes of an input, unpacked, in pieces of which the first is large enough to recognise the format. */
+import { pipeline, Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { messageOf } from "../../terminal/exit.js";
+import { InputError } from "./input-error.js";
+
+export interface BytePiece {
+  readonly bytes: Buffer;
+  readonly isLast: boolean;
+}
+
+/** What is wrong within this much of an input is found before anything is stored. */
+const HEAD_BYTES = 1024 * 1024;
+const PIECE_BYTES = 256 * 1024;
+/** A program that writes a JSON line now and then must not have to fill the head. */
+const PAUSE_MS = 1_000;
+
+/** Forms that are not read, by their first bytes. */
+const foreign: readonly (readonly [begin: RegExp, what: string])[] = [
+  [/^504b0304/, "is a zip file or a spreadsheet: unpack it, or save it as CSV"],
+  [/^d0cf11e0/, "is a spreadsheet: save it as CSV"],
+  [/^28b52ffd/, "is packed with zstd: pipe it through zstd -dc"],
+  [/^425a683.314159/, "is packed with bzip2: pipe it through bzip2 -dc"],
+  [/^fd377a585a00/, "is packed with xz: pipe it through xz -dc"],
+  [/^5041523115/, "is a Parquet file: convert it to JSON lines or CSV"],
+  [/^24696f6e5f315f30/, "is in Amazon Ion: export the table as DynamoDB JSON"],
+  [/^(fffe0000|0000feff)/, "is UTF-32: save it as UTF-8"],
+];
+
+export async function* piecesOf(source: AsyncIterable<Buffer>, headBytes = HEAD_BYTES): AsyncGenerator<BytePiece> {
+  const chunks = source[Symbol.asyncIterator]();
+  try {
+    const { bytes, isLast, next } = await headOf(chunks, headBytes);
+    const begin = bytes.toString("hex", 0, 8);
+    const what = foreign.find(([form]) => form.test(begin))?.[1];
+    if (what !== undefined) throw new InputError(what);
+    const rest = async function* (): AsyncGenerator<Buffer> {
+      if (isLast) return;
+      for (let each = await (next ?? chunks.next()); each.done !== true; each = await chunks.next()) yield each.value;
+    };
+    if (begin.startsWith("1f8b")) return yield* piecesOf(gunzipped(bytes, rest()), headBytes);
+    yield { bytes, isLast };
+    if (isLast) return;
+    for await (const chunk of rest()) yield { bytes: chunk, isLast: false };
+    yield { bytes: Buffer.alloc(0), isLast: true };
+  } finally {
+    // Not awaited: a read of stdin may be pending.
+    chunks.return?.().catch(() => {});
+  }
+}
+
+/** `next`: a read that was begun, and had not ended after the pause. */
+async function headOf(
+  chunks: AsyncIterator<Buffer>,
+  headBytes: number,
+): Promise<BytePiece & { readonly next?: Promise<IteratorResult<Buffer>> }> {
+  const parts: Buffer[] = [];
+  for (let size = 0; size < headBytes;) {
+    const next = chunks.next();
+    const endsLine = /\}\r?\n$/.test(parts.at(-1)?.subarray(-3).toString("latin1") ?? "");
+    const each = endsLine ? await unlessPaused(next) : await next;
+    if (each === undefined) return { bytes: Buffer.concat(parts), isLast: false, next };
+    if (each.done === true) return { bytes: Buffer.concat(parts), isLast: true };
+    parts.push(each.value);
+    size += each.value.length;
+  }
+  return { bytes: Buffer.concat(parts), isLast: false };
+}
+
+function unlessPaused<T>(work: Promise<T>): Promise<T | undefined> {
+  let timer: NodeJS.Timeout;
+  const pause = new Promise<undefined>((resolve) => (timer = setTimeout(() => resolve(undefined), PAUSE_MS)));
+  return Promise.race([work, pause]).finally(() => clearTimeout(timer));
+}
+
+async function* gunzipped(head: Buffer, rest: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const packed = async function* (): AsyncGenerator<Buffer> {
+    yield head;
+    yield* rest;
+  };
+  try {
+    // An error of any stage also ends the last one, where the loop gets it.
+    yield* pipeline(Readable.from(packed()), createGunzip({ chunkSize: PIECE_BYTES }), () => {});
+  } catch (error) {
+    throw new InputError(`is a gzip file that is damaged or cut off: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,61 @@
+/** Reads a whole input once before the import begins, so that a bad cell or letter near its end does not leave a part of it stored. */
+import { createReadStream } from "node:fs";
+import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Readable } from "node:stream";
+import { refuseTemporary } from "../../storage/data-folder/unwritable.js";
+import type { SourceItem } from "../entry.js";
+import { readInput, type InputOptions } from "./read-input.js";
+import { textsOf } from "./texts.js";
+
+/**
+ * Like {@link readInput}, but throws each InputError before the first piece. `file` is the source's path if that is a regular
+ * file. Any other source is copied to a temporary file.
+ */
+export async function* readTwice(
+  source: Readable,
+  options: InputOptions,
+  file: string | undefined,
+): AsyncGenerator<readonly SourceItem[]> {
+  const copy = file === undefined ? await temporaryFile().catch(refuseTemporary) : undefined;
+  const copying = async function* (): AsyncGenerator<Buffer> {
+    for await (const chunk of source as AsyncIterable<Buffer>) {
+      await copy?.appendFile(chunk).catch(refuseTemporary);
+      yield chunk;
+    }
+  };
+  try {
+    const check = readInput(copying(), { ...options, onNote: () => {} });
+    while ((await check.next()).done !== true);
+    const again = copy ? copy.createReadStream({ start: 0, autoClose: false }) : createReadStream(file as string);
+    try {
+      yield* readInput(again, options);
+    } finally {
+      again.destroy();
+    }
+  } finally {
+    await copy?.close();
+  }
+}
+
+/** Like {@link readInput} for a regular file, but first checks that all of it has the encoding, which costs little. */
+export async function* readChecked(
+  source: Readable,
+  options: InputOptions,
+  file: string,
+): AsyncGenerator<readonly SourceItem[]> {
+  const check = textsOf(createReadStream(file), options.encoding);
+  while ((await check.next()).done !== true);
+  yield* readInput(source, options);
+}
+
+/** The open file stays usable without its name, so it goes away even if the process is killed. */
+async function temporaryFile(): Promise<FileHandle> {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-import-"));
+  try {
+    return await open(join(folder, "input"), "w+");
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}

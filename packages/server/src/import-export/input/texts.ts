@@ -1,0 +1,34 @@
+/** The text of an input, piece by piece. */
+import { TextDecoder } from "node:util";
+import { utf16Of } from "../../config/typed-text.js";
+import { piecesOf } from "./bytes.js";
+import { InputError } from "./input-error.js";
+
+export interface TextPiece {
+  readonly text: string;
+  readonly isLast: boolean;
+}
+
+/** @throws InputError for bytes that are not in the encoding. A guess at the right one could store wrong letters. */
+export async function* textsOf(
+  source: AsyncIterable<Buffer>,
+  encoding = "utf-8",
+  headBytes?: number,
+): AsyncGenerator<TextPiece> {
+  let decoder: TextDecoder | undefined;
+  for await (const { bytes, isLast } of piecesOf(source, headBytes)) {
+    decoder ??= new TextDecoder(utf16Of(bytes) ?? encoding, { fatal: true });
+    yield { text: decoded(decoder, bytes, isLast), isLast };
+  }
+}
+
+function decoded(decoder: TextDecoder, bytes: Buffer, isLast: boolean): string {
+  try {
+    // Without `stream`, some releases of Node.js read Windows-1252 as Latin-1, and lose the euro sign.
+    return decoder.decode(bytes, { stream: true }) + (isLast ? decoder.decode() : "");
+  } catch {
+    throw new InputError(
+      `is not encoded in ${decoder.encoding.toUpperCase()}: save it as UTF-8, or name its encoding, such as --encoding windows-1252 for a spreadsheet's CSV`,
+    );
+  }
+}

@@ -1,0 +1,16 @@
+/** The buckets that `import` and `restore` must not fill (I1174). */
+import { LOCKS_BUCKET } from "@kvorum/client/internal";
+import { isTableBucket, SYSTEM_BUCKET } from "@kvorum/core/checks";
+import { usageError } from "../terminal/exit.js";
+
+/** @throws CliError if Kvorum itself keeps the bucket's keys */
+export function refuseInternal(bucket: string): void {
+  if (bucket === SYSTEM_BUCKET)
+    throw usageError(`${bucket} belongs to the cluster itself, and is restored only with it`);
+  if (isTableBucket(bucket)) throw usageError(`${bucket} belongs to a table: give the table's name with --table`);
+  if (bucket !== LOCKS_BUCKET) return;
+  throw usageError(
+    `${bucket} holds locks, which cannot be restored or imported: a lock that is in use could get a second holder. ` +
+      "Programs take their locks again by themselves",
+  );
+}

@@ -1,0 +1,248 @@
+/**
+ * The keys of a bucket by the peer protocol, each directly from an owner. A key is read before it is written only if it may have a value: reads would be half
+ * of the work of loading an empty bucket.
+ */
+import type { ItemKey, Key } from "@kvorum/client";
+import { isUtf8 } from "node:buffer";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  keyedHash,
+  KvorumError,
+  listValues,
+  nodeText,
+  PutBatches,
+  RawClient,
+  type RawSibling,
+  RetryingTransport,
+  type ValuePage,
+} from "@kvorum/client/internal";
+import { compareAge, historiesOf, NO_CHANGES, type ClusterView } from "@kvorum/core";
+import { exportedVersions } from "../values/exported-versions.js";
+import type { KvorumApi } from "../rest-client/api.js";
+import { allKeys } from "./all-keys.js";
+import { bytesOf, type ImportEntry } from "./entry.js";
+import { HttpStore } from "./http-store.js";
+import { KeyFilter } from "./key-filter.js";
+import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
+
+const CONNECT_MS = 2_000;
+/** For one write with its retries: longer than a node needs to restart. */
+const PATIENCE_MS = 20_000;
+/** How many values an export asks for at once, and how long it waits for them. */
+const VALUES_LISTED = 4_000;
+const LIST_MS = 10_000;
+/** An import of fewer keys reads each of them. */
+const FEW_KEYS = 1_000;
+/** A bucket with more keys is not listed: reading those that are imported costs less. */
+const LISTED_MAX = 500_000;
+
+export class MemberStore implements BulkStore {
+  readonly width = 512;
+  readonly #counts = { target: undefined, retries: 0, hedged: false };
+  #written = 0;
+  /** Keys of this import, and later all keys of the bucket. */
+  readonly #known = new KeyFilter();
+  /** Whether `#known` has all keys that the bucket had before. */
+  #isListed = false;
+
+  #batches: PutBatches<ImportEntry> | undefined;
+
+  private constructor(
+    readonly api: KvorumApi,
+    readonly bucket: BulkBucket,
+    readonly raw: RawClient,
+    readonly transport: RetryingTransport,
+    /** For keys with siblings. They are rare, and their values together need not fit into a client's frame. */
+    readonly http: HttpStore,
+  ) {}
+
+  /** Undefined if no member of this cluster can be reached at its peer address. */
+  static async open(
+    api: KvorumApi,
+    bucket: BulkBucket,
+    { cluster, members }: ClusterView,
+  ): Promise<MemberStore | undefined> {
+    const seeds = members.filter(({ status }) => status === "up").map(({ address }) => address);
+    const options = { timeoutMs: CONNECT_MS, name: api.writer, ...api.http.security };
+    const raw = await RawClient.connect(seeds, options).catch(() => undefined);
+    if (raw === undefined) return undefined;
+    // If the URL leads through a tunnel, the members' own addresses may lead to another cluster from here.
+    if (raw.cluster === cluster) {
+      return new MemberStore(
+        api,
+        bucket,
+        raw,
+        new RetryingTransport(raw, PATIENCE_MS),
+        new HttpStore(api, bucket, cluster),
+      );
+    }
+    await raw.close();
+    return undefined;
+  }
+
+  get retries(): number {
+    return this.#counts.retries + this.http.retries;
+  }
+
+  get withoutHistory(): readonly ItemKey[] {
+    return this.http.withoutHistory;
+  }
+
+  gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering {
+    const {
+      raw,
+      transport,
+      bucket: { name: bucket },
+    } = this;
+    const batches = new PutBatches<ImportEntry>({ raw, transport, bucket, trace: this.#counts, onEnd });
+    this.#batches = batches;
+    return {
+      take: (entry, blind) => this.#gather(batches, entry, blind),
+      settled: () => batches.settled(),
+      end: () => batches.end(),
+    };
+  }
+
+  /** A value is only gathered if its bucket is available and its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
+  #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
+    const { value, contentType, expires } = entry;
+    const key = this.#keyOf(entry);
+    const isPlain =
+      typeof value !== "function" && expires === undefined && entry.later === undefined && batches.takes(value.length);
+    if (!isPlain || this.bucket.isConsistent || (!this.#isListed && !blind)) return false;
+    const id = this.raw.keyOf(this.bucket.name, key);
+    if (this.#known.add(id.hash)) return false;
+    batches.add(key, id, value, contentType, entry);
+    return true;
+  }
+
+  async write(entry: ImportEntry, blind: boolean): Promise<void> {
+    const { name, isConsistent, existing } = this.bucket;
+    // A write of a register replaces its value without a read.
+    if (isConsistent) return this.#put(entry, undefined, existing === "keep" || undefined).catch(unlessPresent);
+    const key = this.#keyOf(entry);
+    if (existing !== undefined) {
+      if (entry.later !== undefined) return this.http.write(entry, blind);
+      const { context, siblings } = await this.transport.get(name, key, { trace: this.#counts, r: "quorum" });
+      return existing === "keep" && siblings.length > 0 ? undefined : this.#put(entry, context);
+    }
+    const mayExist = this.#known.add(this.raw.keyOf(this.bucket.name, key).hash) || !this.#isListed;
+    if (mayExist) await this.#batches?.ended(key);
+    if (++this.#written === FEW_KEYS && !blind) void this.#list();
+    if (entry.later !== undefined) return this.http.write(entry, blind);
+    await this.#put(entry, blind || !mayExist ? undefined : await this.#contextOf(key));
+  }
+
+  async delete(key: ItemKey): Promise<void> {
+    const { name, isConsistent: consistent } = this.bucket;
+    await this.transport.delete(name, this.#keyOf(key), { consistent, trace: this.#counts });
+  }
+
+  async #put(entry: ImportEntry, context: Uint8Array | undefined, ifAbsent?: true): Promise<void> {
+    const { contentType, expires } = entry;
+    const value = await bytesOf(entry);
+    await this.transport.put(this.bucket.name, this.#keyOf(entry), value, {
+      consistent: this.bucket.isConsistent,
+      context,
+      ifAbsent,
+      // An imported value is no edit of the one that it replaces.
+      changes: context && NO_CHANGES,
+      contentType,
+      ttl: expires === null ? 0 : undefined,
+      expires: expires ?? undefined,
+      trace: this.#counts,
+      // The client sets these fields on a copy. Fields that a copy does not have yet would cost a microsecond each.
+      timeoutMs: undefined,
+      operationId: undefined,
+      attempt: undefined,
+    });
+  }
+
+  /** The next page is requested while the caller handles the last one. */
+  async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
+    if (this.bucket.isOrdered) return yield* this.#items(prefix);
+    let page: ValuePage | undefined = await this.transport.reading(() => this.#page(prefix, undefined));
+    while (page !== undefined) {
+      const next: Promise<ValuePage> | undefined = this.#pageAfter(page, prefix);
+      // If the caller ends the list, this page is not awaited.
+      next?.catch(() => {});
+      // Requests are sent at the end of a turn of the event loop. Without a pause, that would be after the caller has handled this page.
+      await nextTurn();
+      yield page.entries().map(({ key, value }) => ({ key, only: value && storedValue(value) }));
+      page = await next;
+    }
+  }
+
+  async *#items(prefix = ""): AsyncGenerator<readonly ListedKey[]> {
+    let cursor: string | undefined;
+    do {
+      const page = await this.transport.listEntries(this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, {});
+      yield page.entries.map(({ key, sort, read }) => {
+        const [first, other] = read.siblings;
+        return { key, sort, only: first && !other ? storedValue(first) : undefined };
+      });
+      cursor = page.cursor ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  /** With the same hash as in a list of the bucket. */
+  #keyOf({ key, sort }: ItemKey): Key {
+    return sort === undefined && !this.bucket.isOrdered ? key : { key, sort: sort ?? "" };
+  }
+
+  #pageAfter({ cursor }: ValuePage, prefix: string | undefined): Promise<ValuePage> | undefined {
+    return cursor === undefined ? undefined : this.transport.reading(() => this.#page(prefix, cursor));
+  }
+
+  #page(prefix = "", cursor: string | undefined): Promise<ValuePage> {
+    return listValues(this.raw, this.bucket.name, { prefix, limit: VALUES_LISTED, cursor }, { timeoutMs: LIST_MS });
+  }
+
+  async read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]> {
+    const { name, isConsistent: consistent } = this.bucket;
+    const { siblings, merging } = await this.transport.get(name, key, { trace: this.#counts, consistent });
+    const versions = siblings.map(({ stored }) => stored).sort(compareAge);
+    return exportedVersions(
+      versions,
+      withHistory ? historiesOf(versions, { text: nodeText, keyedHash }) : [],
+      merging ?? {},
+    );
+  }
+
+  merged(key: ItemKey): Promise<StoredValue | undefined> {
+    return this.http.merged(key);
+  }
+
+  close(): Promise<void> {
+    return this.transport.close();
+  }
+
+  async #contextOf(key: Key): Promise<Uint8Array> {
+    const { context } = await this.transport.get(this.bucket.name, key, { trace: this.#counts });
+    return context;
+  }
+
+  /** Runs beside the first writes. Until it has ended, and if it fails, every key is read. */
+  async #list(): Promise<void> {
+    let keys = 0;
+    try {
+      for await (const key of allKeys(this.api, this.bucket)) {
+        if (++keys > LISTED_MAX) return;
+        this.#known.add(this.raw.keyOf(this.bucket.name, key).hash);
+      }
+      this.#isListed = true;
+    } catch {
+      // The import itself tells what is wrong with the cluster.
+    }
+  }
+}
+
+function unlessPresent(error: unknown): void {
+  if (!(error instanceof KvorumError && (error.code === "exists" || error.code === "condition-failed"))) throw error;
+}
+
+function storedValue({ received, contentType, expires }: RawSibling): StoredValue {
+  const bytes = Buffer.from(received.buffer, received.byteOffset, received.byteLength);
+  const encoding = isUtf8(bytes) ? "utf8" : "base64";
+  return { value: bytes.toString(encoding), encoding, contentType, expires };
+}

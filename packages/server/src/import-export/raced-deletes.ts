@@ -1,0 +1,36 @@
+/** A conflict between a delete and an edit. Exports and restores carry only values, so they name the keys that lose one. */
+import type { ConflictView } from "@kvorum/core";
+import type { KvorumApi } from "../rest-client/api.js";
+import type { Terminal } from "../terminal/io.js";
+import { keyLine, plural } from "../terminal/output.js";
+import { readableName } from "../rest-client/table-names.js";
+import { shownItem } from "./entry.js";
+
+const PAGE_KEYS = 1_000;
+const KEYS_SHOWN = 20;
+
+/** The keys of a bucket where a delete is concurrent with a value, if `isCopied` accepts them. */
+export async function racedDeletesIn(
+  api: KvorumApi,
+  bucket: string,
+  isCopied: (key: ConflictView) => boolean,
+): Promise<ConflictView[]> {
+  const raced: ConflictView[] = [];
+  let cursor: string | null = null;
+  do {
+    const page = await api.conflicts({ bucket, deletes: true, limit: PAGE_KEYS, cursor });
+    raced.push(...page.conflicts.filter((each) => each.deleted && isCopied(each)));
+    cursor = page.cursor;
+  } while (cursor !== null);
+  return raced;
+}
+
+/** `copy`: what has the values, such as "the export". */
+export function tellRacedDeletes(terminal: Pick<Terminal, "say">, raced: readonly ConflictView[], copy: string): void {
+  if (raced.length === 0) return;
+  const names = raced.slice(0, KEYS_SHOWN).map((each) => keyLine(shownItem(readableName(each))));
+  const more = raced.length > KEYS_SHOWN ? ` and ${raced.length - KEYS_SHOWN} more` : "";
+  terminal.say(
+    `warning: a delete was in conflict with an edit at ${plural(raced.length, "key")}: ${names.join(", ")}${more}. ${copy} has the edit, without the delete and without the conflict`,
+  );
+}

@@ -1,0 +1,105 @@
+/** A bucket in a restore. Its keys are written as `import` writes them. */
+import { isDeepStrictEqual } from "node:util";
+import { defaultBucketSettings } from "@kvorum/core";
+import type { ExportedVersion } from "../values/exported-versions.js";
+import type { KvorumApi } from "../rest-client/api.js";
+import type { ImportEntry, Rejected, SourceItem } from "../import-export/entry.js";
+import { importAll, type ImportSummary } from "../import-export/importer.js";
+import { eachAtOnce } from "../import-export/pool.js";
+import type { BulkBucket, BulkStore } from "../import-export/store.js";
+import { withStore } from "../import-export/with-store.js";
+import { failedError } from "../terminal/exit.js";
+import { persistently } from "./collection.js";
+import type { Collection, Described, Settings, Stored, WriteOptions } from "./collection.js";
+
+/** The settings that only an empty bucket can gain and that no bucket can lose, with their defaults. */
+const PLAIN: Settings = { consistency: "available", ordered: false };
+
+export class Bucket implements Collection {
+  readonly noun = "bucket";
+  readonly unit = "key";
+
+  constructor(
+    readonly api: KvorumApi,
+    readonly name: string,
+  ) {}
+
+  /** It names no setting but `n`, which belongs to the cluster. So a new setting is restored without a change here. */
+  async describe(): Promise<Described> {
+    const { n: _, ...config } = await persistently(() => this.api.bucket(this.name));
+    const settings = { ...PLAIN, ...defaultBucketSettings, ...config };
+    return { bucket: this.name, isConsistent: config.consistency === "consistent", settings };
+  }
+
+  fixedAgainst(wanted: Settings, now: Settings, hasKeys: boolean): readonly string[] {
+    return Object.keys(PLAIN).filter((name) => wanted[name] !== now[name] && (hasKeys || now[name] !== PLAIN[name]));
+  }
+
+  hasExpired({ expires = Infinity }: ExportedVersion, _: Settings, nowMs: number): boolean {
+    return expires <= nowMs;
+  }
+
+  drop(): Promise<void> {
+    return persistently(() => this.api.deleteBucket(this.name));
+  }
+
+  /** Changes only what differs, so that a restore of keys alone needs no right to configure. */
+  async prepare(wanted: Settings): Promise<Described> {
+    const { settings: now } = await this.describe();
+    const names = Object.keys({ ...now, ...wanted }).filter((name) => !isDeepStrictEqual(now[name], wanted[name]));
+    const change = Object.fromEntries(names.map((name) => [name, wanted[name] ?? null]));
+    if (names.length > 0) await persistently(() => this.api.setBucket(this.name, change));
+    return await this.describe();
+  }
+
+  async write(
+    pages: AsyncIterable<readonly Stored[]>,
+    to: Described,
+    { existing, onWritten }: WriteOptions,
+  ): Promise<readonly Rejected[]> {
+    let latest: ImportSummary | undefined;
+    const source = async function* (): AsyncGenerator<readonly SourceItem[]> {
+      for await (const page of pages) {
+        // Each write has been retried already, and the others would probably fail for the same reason.
+        if (latest?.failed[0] !== undefined) return;
+        yield page.map((stored) => ({ entry: entryOf(stored, to), progress: 1 }));
+      }
+    };
+    const onProgress = (count: number, summary: ImportSummary): void => {
+      latest = summary;
+      onWritten(count);
+    };
+    const skipsChecks = to.settings["schema"] || to.settings["merge"] ? (true as const) : undefined;
+    const bucket = { ...bulkBucketOf(to), existing: existing === "unexpected" ? undefined : existing, skipsChecks };
+    const { stopped, failed, tooLarge } = await withStore(this.api, bucket, (store) =>
+      importAll(store, source(), { blind: false, onProgress }),
+    );
+    if (stopped !== undefined) throw failedError("not-restored", "Not restored", stopped);
+    return [...failed, ...tooLarge];
+  }
+
+  async delete(pages: AsyncIterable<readonly Stored[]>, from: Described): Promise<void> {
+    const keys = async function* (): AsyncGenerator<Stored> {
+      for await (const page of pages) yield* page;
+    };
+    const deleteAll = (store: BulkStore): Promise<void> =>
+      eachAtOnce(keys(), store.width, ({ key, sort }) => store.delete({ key, sort }));
+    await withStore(this.api, bulkBucketOf(from), deleteAll);
+  }
+
+  async finish(): Promise<void> {}
+}
+
+function bulkBucketOf({ bucket: name, isConsistent, settings }: Described): BulkBucket {
+  return { name, isConsistent, isOrdered: settings["ordered"] === true };
+}
+
+function entryOf({ key, sort, versions }: Stored, { settings }: Described): ImportEntry {
+  // A value that never expires must say so, or it would get the bucket's TTL.
+  const never = settings["ttl"] === null ? undefined : null;
+  const [first, ...later] = versions.map(({ value: text, encoding, contentType, expires = never, history }) => {
+    const value = Buffer.from(text, encoding);
+    return { key, sort, value, bytes: value.length, contentType, expires, history };
+  }) as unknown as [ImportEntry, ...ImportEntry[]];
+  return later.length === 0 ? first : { ...first, later };
+}

@@ -1,0 +1,84 @@
+/**
+ * A hash of each key of a backup and of its values. Two buckets list their keys in different orders, so a comparison must
+ * remember one of them. This table needs 32 to 64 bytes for each key, and a Map could hold only 16 million.
+ */
+import { createHash } from "node:crypto";
+import type { ItemKey } from "@kvorum/client";
+import type { ExportedVersion } from "../values/exported-versions.js";
+
+/** How a key of the backup stands in the target. */
+export const standings = { missing: 1, different: 2, equal: 3 } as const;
+export type Standing = (typeof standings)[keyof typeof standings];
+
+/** A slot has three words of the key's hash, two of the values' hash, and the standing, which is 0 in a free slot. */
+const KEY_WORDS = 3;
+const VALUES = 3;
+const STANDING = 5;
+const WORDS = 6;
+const LOAD_MAX = 0.75;
+
+export class Fingerprints {
+  size = 0;
+  #slots = new Uint32Array(1_024 * WORDS);
+
+  /** Adds a key of the backup, as missing in the target. */
+  add(key: ItemKey, versions: readonly ExportedVersion[]): void {
+    if ((this.size + 1) * WORDS > LOAD_MAX * this.#slots.length) this.#grow();
+    const hash = keyHash(key);
+    const at = this.#find(hash);
+    if (this.#slots[at + STANDING] === 0) this.size++;
+    this.#slots.set([...hash, ...valuesHash(versions), standings.missing], at);
+  }
+
+  /** Notes what the target has under this key. Undefined if the backup lacks the key. */
+  compare(key: ItemKey, versions: readonly ExportedVersion[]): Standing | undefined {
+    const slots = this.#slots;
+    const at = this.#find(keyHash(key));
+    if (slots[at + STANDING] === 0) return undefined;
+    const isEqual = valuesHash(versions).every((word, index) => word === slots[at + VALUES + index]);
+    return (slots[at + STANDING] = isEqual ? standings.equal : standings.different);
+  }
+
+  standingOf(key: ItemKey): Standing | undefined {
+    return (this.#slots[this.#find(keyHash(key)) + STANDING] as Standing | 0) || undefined;
+  }
+
+  /** Forgets the last comparison. */
+  reset(): void {
+    const slots = this.#slots;
+    for (let at = STANDING; at < slots.length; at += WORDS) if (slots[at] !== 0) slots[at] = standings.missing;
+  }
+
+  /** The slot of this hash, or the free one where it belongs. */
+  #find(hash: ArrayLike<number>): number {
+    const slots = this.#slots;
+    for (let at = ((hash[0] as number) % (slots.length / WORDS)) * WORDS; ; at = (at + WORDS) % slots.length) {
+      if (slots[at + STANDING] === 0) return at;
+      if (slots[at] === hash[0] && slots[at + 1] === hash[1] && slots[at + 2] === hash[2]) return at;
+    }
+  }
+
+  #grow(): void {
+    const old = this.#slots;
+    this.#slots = new Uint32Array(2 * old.length);
+    for (let at = 0; at < old.length; at += WORDS) {
+      const slot = old.subarray(at, at + WORDS);
+      if (slot[STANDING] !== 0) this.#slots.set(slot, this.#find(slot));
+    }
+  }
+}
+
+function keyHash({ key, sort = "" }: ItemKey): number[] {
+  return wordsOf([key, sort], KEY_WORDS);
+}
+
+/** Timestamps, writers and histories are left out, because a restored value has new ones. */
+function valuesHash(versions: readonly ExportedVersion[]): number[] {
+  const parts = versions.map(({ value, encoding, contentType, expires }) => [value, encoding, contentType, expires]);
+  return wordsOf(parts, STANDING - VALUES);
+}
+
+function wordsOf(parts: readonly unknown[], count: number): number[] {
+  const digest = createHash("sha256").update(JSON.stringify(parts)).digest();
+  return Array.from({ length: count }, (_, at) => digest.readUInt32LE(4 * at));
+}

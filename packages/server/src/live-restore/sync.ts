@@ -1,0 +1,208 @@
+/** Compares a bucket or table with its copy in a backup, and writes what differs (I971). */
+import { isDeepStrictEqual } from "node:util";
+import type { ConflictView } from "@kvorum/core";
+import type { Rejected } from "../import-export/entry.js";
+import { Progress } from "../terminal/progress.js";
+import { racedDeletesIn } from "../import-export/raced-deletes.js";
+import type { Terminal } from "../terminal/io.js";
+import { plural } from "../terminal/output.js";
+import { hasKeys, pagesOf, persistently } from "./collection.js";
+import type { Collection, Described, Stored, WriteOptions } from "./collection.js";
+import { Fingerprints, standings } from "./fingerprints.js";
+
+export interface Counts {
+  /** Keys that only the backup has. */
+  added: number;
+  /** Keys that have other values than in the backup. */
+  overwritten: number;
+  /** Keys that only the target has. */
+  deleted: number;
+  unchanged: number;
+}
+
+export interface SettingChange {
+  readonly name: string;
+  /** Null if it is not set. */
+  readonly now: unknown;
+  readonly backup: unknown;
+}
+
+export interface Plan extends Counts {
+  /** The backup's values that have expired since. They are not restored. */
+  readonly expired: number;
+  /** The keys to write whose value is in conflict with a delete in the backup. They are restored without the delete. */
+  readonly raced: readonly ConflictView[];
+  readonly settings: readonly SettingChange[];
+  /** The settings for which the target must be deleted and created again. */
+  readonly fixed: readonly string[];
+  /** Undefined for a table that does not exist. */
+  readonly target: Described | undefined;
+}
+
+export interface Applied extends Counts {
+  readonly failed: readonly Rejected[];
+}
+
+export class Sync {
+  readonly #fingerprints = new Fingerprints();
+
+  constructor(
+    readonly terminal: Terminal,
+    readonly source: Collection,
+    readonly original: Described,
+    readonly target: Collection,
+    /** Otherwise the keys that the target has stay as they are. */
+    readonly replaces: boolean,
+  ) {}
+
+  /** Changes nothing. It reads all of the source, so a backup that can't be read fails here. */
+  async plan(): Promise<Plan> {
+    const expired = await this.#readSource();
+    const target = await this.target.describe();
+    const wanted = this.original.settings;
+    const now = target?.settings;
+    const isFilled = target !== undefined && (await hasKeys(this.target.api, target));
+    const fixed = now === undefined ? [] : this.target.fixedAgainst(wanted, now, isFilled);
+    const settings = Object.keys({ ...wanted, ...now })
+      .map((name) => ({ name, now: now?.[name] ?? null, backup: wanted[name] ?? null }))
+      .filter((each) => !isDeepStrictEqual(each.now, each.backup));
+    const counts = this.#noCounts();
+    if (isFilled) {
+      await this.#step(`comparing the live ${this.target.noun}`, 0, async (advance) => {
+        for await (const _ of this.#surplus(target, counts, advance));
+      });
+    }
+    const raced = await persistently(() =>
+      racedDeletesIn(this.source.api, this.original.bucket, (key) => {
+        const standing = this.#fingerprints.standingOf(key);
+        return standing !== undefined && (standing !== standings.equal || fixed.length > 0);
+      }),
+    );
+    if (fixed.length === 0) return { ...counts, expired, raced, settings, fixed, target };
+    const deleted = counts.deleted + counts.overwritten + counts.unchanged;
+    return { ...this.#noCounts(), deleted, expired, raced, settings, fixed, target };
+  }
+
+  /** `isStale`: the plan has waited for the user, while clients may have written. */
+  async apply(plan: Plan, existing: WriteOptions["existing"], isStale: boolean): Promise<Applied> {
+    const { target } = this;
+    if (plan.fixed.length > 0) await target.drop();
+    const to = await target.prepare(this.original.settings);
+    const { added, overwritten, deleted, unchanged } = plan;
+    let counts: Counts = { added, overwritten, deleted, unchanged };
+    // The plan does not remember the keys to delete. And with other settings, keys may show siblings that were hidden.
+    if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
+      counts = this.#noCounts();
+      const what = `${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`;
+      const total = sizeOf(plan);
+      await this.#step(what, plan.fixed.length > 0 ? 0 : total, async (advance) => {
+        const surplus = this.#surplus(to, counts, advance);
+        if (this.replaces) await target.delete(surplus, to);
+        else for await (const _ of surplus);
+      });
+    }
+    if (!this.replaces) Object.assign(counts, { overwritten: 0, deleted: 0 });
+    if (plan.fixed.length > 0) counts.deleted += plan.deleted;
+    const total = counts.added + counts.overwritten;
+    let failed: readonly Rejected[] = [];
+    if (total > 0) {
+      const lapsed: Stored[] = [];
+      failed = await this.#step(`writing ${target.unit}s`, total, (onWritten) =>
+        target.write(this.#due(lapsed), to, { existing, onWritten }),
+      );
+      if (lapsed.length > 0) await target.delete(only(lapsed), to);
+    }
+    if (failed.length === 0) await target.finish(this.original.settings, (line) => this.terminal.say(line));
+    return { ...counts, failed };
+  }
+
+  /** The first key that {@link apply} would write or delete, of those that `matches` accepts. */
+  async firstChange({ target, deleted }: Plan, matches: (key: string) => boolean): Promise<Stored | undefined> {
+    const deletes = this.replaces && deleted > 0 && target ? [this.#surplus(target, this.#noCounts(), () => {})] : [];
+    for (const pages of [this.#due([]), ...deletes]) {
+      for await (const page of pages) {
+        const found = page.find(({ key }) => matches(key));
+        if (found !== undefined) return found;
+      }
+    }
+    return undefined;
+  }
+
+  /** Returns how many values have expired. */
+  async #readSource(): Promise<number> {
+    let expired = 0;
+    await this.#step("reading the backup", 0, async (advance) => {
+      for await (const page of this.#sourcePages()) {
+        for (const stored of page) {
+          const versions = this.#live(stored);
+          expired += stored.versions.length - versions.length;
+          if (versions.length > 0) this.#fingerprints.add(stored, versions);
+        }
+        advance(page.length);
+      }
+    });
+    return expired;
+  }
+
+  /** Compares each key of the target, counts it, and yields those that the backup lacks. */
+  async *#surplus(of: Described, counts: Counts, advance: (by: number) => void): AsyncGenerator<readonly Stored[]> {
+    this.#fingerprints.reset();
+    for await (const page of pagesOf(this.target.api, of, "quorum")) {
+      const surplus = page.filter((stored) => {
+        const standing = this.#fingerprints.compare(stored, stored.versions);
+        counts[standing === undefined ? "deleted" : standing === standings.equal ? "unchanged" : "overwritten"]++;
+        if (standing !== undefined) counts.added--;
+        return standing === undefined;
+      });
+      advance(page.length);
+      yield surplus;
+    }
+  }
+
+  /** The keys to write. `lapsed` gets those that have expired since the plan, and have another value in the target. */
+  async *#due(lapsed: Stored[]): AsyncGenerator<readonly Stored[]> {
+    for await (const page of this.#sourcePages()) {
+      yield page.flatMap((stored) => {
+        const standing = this.#fingerprints.standingOf(stored);
+        if (standing !== standings.missing && !(standing === standings.different && this.replaces)) return [];
+        const versions = this.#live(stored);
+        if (versions.length === 0 && standing === standings.different) lapsed.push(stored);
+        return versions.length === 0 ? [] : { ...stored, versions };
+      });
+    }
+  }
+
+  /** All replicas are read, because a write with `w=1` may be on only one. So each run also finds the same values. */
+  #sourcePages(): AsyncGenerator<readonly Stored[]> {
+    return pagesOf(this.source.api, this.original, "all");
+  }
+
+  #live({ versions }: Stored): Stored["versions"] {
+    const nowMs = Date.now();
+    return versions.filter((version) => !this.source.hasExpired(version, this.original.settings, nowMs));
+  }
+
+  #noCounts(): Counts {
+    return { added: this.#fingerprints.size, overwritten: 0, deleted: 0, unchanged: 0 };
+  }
+
+  async #step<T>(what: string, total: number, work: (advance: (by: number) => void) => Promise<T>): Promise<T> {
+    const { unit } = this.target;
+    const digits = (count: number): string => count.toLocaleString("en-US");
+    // A log has no bar, and a short step would otherwise leave no line in it.
+    if (this.terminal.io.stderr.isTTY !== true) this.terminal.say(what);
+    const progress = new Progress(this.terminal.io.stderr, total, (done) =>
+      total === 0 ? `${what}: ${plural(done, unit)}` : `${what}: ${digits(done)} of ${digits(total)}`,
+    );
+    return await work((by) => progress.advance(by)).finally(() => progress.end());
+  }
+}
+
+/** How many keys the target had at the time of the plan. */
+export function sizeOf({ overwritten, deleted, unchanged }: Counts): number {
+  return overwritten + deleted + unchanged;
+}
+
+async function* only<T>(item: T): AsyncGenerator<T> {
+  yield item;
+}

@@ -1,0 +1,350 @@
+/**
+ * The HTTP API as functions for the commands. Names are checked before anything is sent, and an error answer is thrown
+ * as a {@link CliError}.
+ */
+import type { Key } from "@kvorum/client";
+import type { Readable } from "node:stream";
+import type {
+  BucketChange,
+  BucketConfig,
+  ClusterView,
+  CutView,
+  ConflictViews,
+  Explanation,
+  IndexView,
+  KeyPage,
+  LinkStatus,
+  PlaceView,
+  ChangeView,
+  RemovalFlags,
+  RemovalView,
+  RepairView,
+  RingView,
+  RiskView,
+  StayView,
+} from "@kvorum/core";
+import type { ExportedVersion } from "../values/exported-versions.js";
+import type { OwnResources } from "../observability/memory-report.js";
+import { problemError } from "../terminal/exit.js";
+import { readAll } from "../terminal/io.js";
+import type { HttpClient } from "./http-client.js";
+import type { HttpReply, HttpRequest, LazyBody } from "./messages.js";
+import type { SubscriptionList } from "../api/rest/subscriptions/schemas.js";
+import type { Held } from "../backups/node/snapshot-port.js";
+import { downloadSnapshot } from "./snapshot-download.js";
+import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type ListedItem } from "./envelope.js";
+import { bucketSegment, keyPath, namesPath, itemOf, query, segment, type Parameters } from "./paths.js";
+import {
+  readQuery,
+  silenceAfter,
+  writeQuery,
+  writeHeaders,
+  type ReadOptions,
+  type WriteOptions,
+} from "./request-options.js";
+import { contextHeader, storedOf, expect, problemOf, jsonOf, type Stored } from "./replies.js";
+
+/** What a transaction answers for one operation. */
+export interface TransactionResult {
+  readonly etag?: string;
+  readonly value?: string;
+  readonly encoding?: "utf8" | "base64";
+}
+
+export class KvorumApi {
+  constructor(
+    readonly http: HttpClient,
+    /** The writer's name, which the server stores with every version that this object writes. */
+    readonly writer?: string,
+  ) {}
+
+  /** The plain GET: 200 with the value, or 300 with the envelope of all siblings. Any other status throws. */
+  async get(bucket: string, key: Key, options: ReadOptions = {}): Promise<HttpReply> {
+    const path = keyPath(bucket, key, "", readQuery(options));
+    return expect(await this.#timed({ method: "GET", path }, options), 200, 300);
+  }
+
+  /** All siblings of the key; none if the key has no value. */
+  async envelope(
+    bucket: string,
+    key: Key,
+    options: ReadOptions = {},
+  ): Promise<{ readonly envelope: Envelope; readonly reply: HttpReply }> {
+    const path = keyPath(bucket, key, "", readQuery(options));
+    const reply = await this.#timed({ method: "GET", path, headers: { accept: envelopeType } }, options);
+    if (reply.status === 404 && !isEnvelope(reply)) throw problemError(problemOf(reply), 404);
+    return { envelope: envelopeOf(expect(reply, 200, 300, 404)), reply };
+  }
+
+  /**
+   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined in a strongly
+   * consistent bucket.
+   */
+  async context(bucket: string, key: Key): Promise<string | undefined> {
+    const path = keyPath(bucket, key);
+    const head = await this.http.send({ method: "HEAD", path });
+    // The reason of a refusal is in the body, which only a GET has.
+    const reply = [400, 401, 403].includes(head.status) ? await this.http.send({ method: "GET", path }) : head;
+    return expect(reply, 200, 300, 404).headers[contextHeader];
+  }
+
+  /** Whether a quorum sees a value. True if it can't be asked. */
+  async exists(bucket: string, key: Key, timeoutMs?: number): Promise<boolean> {
+    const path = keyPath(bucket, key, "", { timeout: timeoutMs });
+    return (await this.#timed({ method: "HEAD", path }, { timeoutMs })).status !== 404;
+  }
+
+  async put(bucket: string, key: Key, body: Uint8Array | LazyBody, options: WriteOptions = {}): Promise<Stored> {
+    const contentType = options.contentType ?? "application/octet-stream";
+    const headers = { "content-type": contentType, ...writeHeaders(options, this.writer) };
+    const path = keyPath(bucket, key, "", writeQuery(options));
+    const offer = options.offer ?? false;
+    return storedOf(expect(await this.#timed({ method: "PUT", path, headers, body, offer }, options), 204));
+  }
+
+  /** `body`: the JSON of a `SiblingsOrder`. */
+  async putSiblings(
+    bucket: string,
+    key: Key,
+    body: Uint8Array,
+    options: WriteOptions,
+  ): Promise<{ readonly historyIgnored?: boolean }> {
+    const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
+    const path = `/v1/conflicts/${namesPath(bucket, key)}${query({ sort: itemOf(key).sort })}`;
+    return jsonOf(
+      expect(await this.http.send({ method: "PUT", path, headers, body, offer: options.offer ?? false }), 200),
+    );
+  }
+
+  /** The oldest first. Undefined if the node is of a release without this route. */
+  async exportSiblings(bucket: string, key: Key): Promise<readonly ExportedVersion[] | undefined> {
+    const path = `/v1/conflicts/${namesPath(bucket, key)}/export${query({ sort: itemOf(key).sort })}`;
+    const reply = await this.http.send({ method: "GET", path });
+    return reply.status === 404 ? undefined : (jsonOf(expect(reply, 200))["siblings"] as ExportedVersion[]);
+  }
+
+  /** Returns the new value, too. */
+  async patch(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<Stored & { value: Buffer }> {
+    const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };
+    const path = keyPath(bucket, key, "", writeQuery(options));
+    const reply = expect(await this.#timed({ method: "PATCH", path, headers, body }, options), 200);
+    return { ...storedOf(reply), value: reply.body };
+  }
+
+  async delete(bucket: string, key: Key, options: WriteOptions = {}): Promise<Stored> {
+    const path = keyPath(bucket, key, "", writeQuery(options));
+    const reply = await this.#timed({ method: "DELETE", path, headers: writeHeaders(options, this.writer) }, options);
+    return storedOf(expect(reply, 204));
+  }
+
+  /** `body` is sent as it is, so that the server tells what is wrong with it. */
+  async transact(
+    body: Uint8Array,
+    options: Pick<WriteOptions, "idempotencyKey" | "attempt" | "timeoutMs">,
+  ): Promise<{ readonly results: readonly TransactionResult[] }> {
+    const headers = { "content-type": "application/json", ...writeHeaders(options, this.writer) };
+    const path = `/v1/transactions${query({ timeout: options.timeoutMs })}`;
+    const reply = await this.#timed({ method: "POST", path, headers, body }, options);
+    return jsonOf(expect(reply, 200)) as { results: TransactionResult[] };
+  }
+
+  keys(
+    bucket: string,
+    page: { prefix?: string | undefined; items?: true | undefined; limit?: number; cursor?: string | null | undefined },
+  ): Promise<KeyPage> {
+    return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ ...page, cursor: page.cursor ?? undefined })}`);
+  }
+
+  sizes(bucket: string, page: Parameters): Promise<KeyPage & { readonly sizes: readonly number[] }> {
+    return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ sizes: true, ...page })}`);
+  }
+
+  subscriptions(bucket?: string): Promise<SubscriptionList> {
+    return this.json(`/v1/subscriptions${query({ bucket })}`);
+  }
+
+  async deleteSubscription(bucket: string, name: string): Promise<void> {
+    const path = `/v1/subscriptions/${bucketSegment(bucket)}/${encodeURIComponent(name)}`;
+    expect(await this.http.send({ method: "DELETE", path }), 204);
+  }
+
+  entries(bucket: string, page: Parameters): Promise<{ entries: readonly ListedItem[]; cursor: string | null }> {
+    return this.#items(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
+  }
+
+  range(
+    bucket: string,
+    key: string,
+    page: Parameters,
+  ): Promise<{ items: readonly Omit<ListedItem, "key">[]; cursor: string | null }> {
+    return this.#items(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
+  }
+
+  find(
+    bucket: string,
+    index: string,
+    page: Parameters,
+  ): Promise<{ entries: readonly ListedItem[]; cursor: string | null }> {
+    return this.#items(`/v1/indexes/${bucketSegment(bucket)}/${segment(index)}${query(page)}`);
+  }
+
+  async indexes(bucket: string): Promise<readonly IndexView[]> {
+    return (await this.json<{ indexes: IndexView[] }>(`/v1/indexes/${bucketSegment(bucket)}?progress=true`)).indexes;
+  }
+
+  conflicts(page: {
+    bucket?: string | undefined;
+    deletes?: boolean | undefined;
+    merges?: boolean | undefined;
+    limit?: number;
+    cursor?: string | null;
+  }): Promise<ConflictViews> {
+    if (page.bucket !== undefined) bucketSegment(page.bucket);
+    return this.json(`/v1/conflicts${query({ ...page, cursor: page.cursor ?? undefined })}`);
+  }
+
+  /** How a bucket is configured. */
+  bucket(bucket: string): Promise<BucketConfig> {
+    return this.json(`/v1/buckets/${bucketSegment(bucket)}`);
+  }
+
+  /** False also if the bucket's settings cannot be read: a token may lack the right. */
+  isConsistent(bucket: string): Promise<boolean> {
+    return this.bucket(bucket).then(
+      ({ consistency }) => consistency === "consistent",
+      () => false,
+    );
+  }
+
+  /** As {@link isConsistent}. */
+  isOrdered(bucket: string): Promise<boolean> {
+    return this.bucket(bucket).then(
+      ({ ordered }) => ordered === true,
+      () => false,
+    );
+  }
+
+  setBucket(bucket: string, change: BucketChange): Promise<BucketConfig> {
+    return this.submit("PUT", `/v1/buckets/${bucketSegment(bucket)}`, change);
+  }
+
+  /** Applies a JSON Merge Patch to the settings, so it changes only the rules and indexes that it names. */
+  patchBucket(bucket: string, patch: object): Promise<BucketConfig> {
+    return this.submit("PATCH", `/v1/buckets/${bucketSegment(bucket)}`, patch);
+  }
+
+  async deleteBucket(bucket: string): Promise<void> {
+    expect(await this.http.send({ method: "DELETE", path: `/v1/buckets/${bucketSegment(bucket)}` }), 204);
+  }
+
+  cluster(): Promise<ClusterView & OwnResources & { readonly links?: readonly LinkStatus[] }> {
+    return this.json("/v1/cluster");
+  }
+
+  ring(): Promise<RingView> {
+    return this.json("/v1/ring");
+  }
+
+  place(bucket: string, key: Key): Promise<PlaceView> {
+    keyPath(bucket, key);
+    return this.json(`/v1/ring${query({ bucket, ...itemOf(key) })}`);
+  }
+
+  explain(bucket: string, key: Key): Promise<Explanation> {
+    return this.json(keyPath(bucket, key, "/explain"));
+  }
+
+  /** Returns what a change of the membership would move, without making the change. */
+  plan(
+    change: "join" | "leave" | "remove",
+    name: string,
+    placing: { readonly zone?: string; readonly weight?: number },
+  ): Promise<ChangeView> {
+    const query = new URLSearchParams({ change, name });
+    if (placing.zone !== undefined) query.set("zone", placing.zone);
+    if (placing.weight !== undefined) query.set("weight", String(placing.weight));
+    return this.json(`/v1/cluster/plan?${query.toString()}`);
+  }
+
+  async leave(name: string): Promise<ChangeView> {
+    const path = `/v1/cluster/members/${encodeURIComponent(name)}/leave`;
+    return jsonOf(expect(await this.http.send({ method: "POST", path }), 202)) as unknown as ChangeView;
+  }
+
+  async cancelLeave(name: string): Promise<StayView> {
+    const path = `/v1/cluster/members/${encodeURIComponent(name)}/leave`;
+    return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as StayView;
+  }
+
+  async remove(name: string, flags: RemovalFlags): Promise<RemovalView> {
+    const set = (["force", "loseWrites"] as const).filter((flag) => flags[flag] === true);
+    const query = set.map((flag, at) => `${at === 0 ? "?" : "&"}${flag}=true`).join("");
+    const path = `/v1/cluster/members/${encodeURIComponent(name)}${query}`;
+    return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as RemovalView;
+  }
+
+  /** By its name or id. */
+  async revokeToken(name: string): Promise<{ readonly revoked: number; readonly link?: string }> {
+    const path = `/v1/tokens/${encodeURIComponent(name)}`;
+    return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 200)) as { revoked: number };
+  }
+
+  risk(): Promise<RiskView> {
+    return this.json("/v1/risk");
+  }
+
+  /** Asks all reachable members to begin a repair. Returns before they have finished. */
+  async repair(): Promise<RepairView> {
+    return jsonOf(expect(await this.http.send({ method: "POST", path: "/v1/repair" }), 202)) as unknown as RepairView;
+  }
+
+  repairStatus(): Promise<RepairView> {
+    return this.json("/v1/repair");
+  }
+
+  /**
+   * A snapshot of the node's data folder, as a stream. The bytes that are `held` are left out; without `held`, the
+   * stream has version 1.
+   */
+  async backup(held?: Held, cut?: number): Promise<Readable> {
+    const body = held && Buffer.from(JSON.stringify({ ...held, cut }));
+    return await downloadSnapshot(async (headers) => {
+      const order =
+        body && ({ method: "POST", body, headers: { ...headers, "content-type": "application/json" } } as const);
+      const reply = await this.http.download({ method: "GET", path: "/v1/backup", headers, ...order });
+      if (reply.status !== 200) expect({ ...reply, body: await readAll(reply.body) }, 200);
+      return reply;
+    });
+  }
+
+  async backupCut(): Promise<CutView> {
+    return await this.submit("POST", "/v1/backup/cuts", {});
+  }
+
+  /** The whole document, also with fields that the type does not list: `--json` prints them. */
+  async json<T>(path: string): Promise<T> {
+    return jsonOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
+  }
+
+  /** Sends a document, with the writer's name as a header. Returns the document of the answer. */
+  async submit<T>(
+    method: "POST" | "PUT" | "PATCH",
+    path: string,
+    document: object,
+    status = 200,
+    patienceMs?: number,
+  ): Promise<T> {
+    const headers = { "content-type": "application/json", ...writeHeaders({}, this.writer) };
+    const body = Buffer.from(JSON.stringify(document));
+    return jsonOf(expect(await this.http.send({ method, path, headers, body, patienceMs }), status)) as T;
+  }
+
+  async #items<T>(path: string): Promise<T> {
+    return itemsOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
+  }
+
+  /** Sends a request that may have a timeout. A node that hangs cannot enforce it, so the command does too. */
+  #timed(request: HttpRequest, { timeoutMs }: { readonly timeoutMs?: number | undefined }): Promise<HttpReply> {
+    return this.http.send(timeoutMs === undefined ? request : { ...request, silenceMs: silenceAfter(timeoutMs) });
+  }
+}

@@ -1,0 +1,57 @@
+/** The error of a request that got no answer: whether it may have arrived, and what the user can do. */
+import { datesAdvice } from "@kvorum/client/internal/tls";
+import { CliError, exitCodes, messageOf } from "../terminal/exit.js";
+
+/** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */
+export class ConnectionError extends CliError {
+  constructor(
+    url: string,
+    cause: NodeJS.ErrnoException,
+    readonly effect: "none" | "unknown",
+  ) {
+    const detail =
+      `no response from ${url}: ` +
+      `${messageOf(cause) || (cause.code ?? "the connection broke")}${adviceFor(url, cause)}`;
+    super(exitCodes.failed, { type: "urn:kvorum:unreachable", title: "No response", detail, effect });
+    this.code = cause.code ?? "";
+    this.isUnconnected = neverConnected.has(this.code);
+  }
+
+  /** The system's code, such as `ECONNRESET`; empty for an error without one. */
+  readonly code: string;
+
+  /** There was no connection at all, so another node can be asked the same. */
+  readonly isUnconnected: boolean;
+}
+
+/** The server had already closed this kept-alive connection when the request was sent. */
+export class StaleConnection extends ConnectionError {}
+export const neverConnected = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ECONNTIMEOUT",
+]);
+
+/** Whether the server's certificate was refused. Then nothing was sent. */
+export function isDistrusted({ code = "" }: NodeJS.ErrnoException): boolean {
+  return /CERT|ISSUER|LEAF_SIGNATURE/.test(code);
+}
+
+function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
+  const { code } = cause;
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return "; use one of those in --url, or add it with kvorum certs node --host";
+  if (isDistrusted(cause)) return datesAdvice(code) || "; pass the cluster's ca.crt with --tls";
+  if (cause.message.includes("wrong version number"))
+    return "; this node does not use TLS, so its URL begins with http:";
+  const isHere = /\/\/(127\.|localhost|\[::1\])/.test(url);
+  if (code === "ECONNREFUSED" && isHere) {
+    return "; is a node running there? Use --url for another address, or start a local cluster with kvorum dev";
+  }
+  // So ends a connection to the port of the peer protocol, which does not speak HTTP.
+  const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
+  return isPeerPort ? "; if that is the peer port (--listen, 7401), use the HTTP port instead (--http, 7400)" : "";
+}

@@ -1,0 +1,23 @@
+/** Recognises answers that come from a proxy or another server, and would be mistaken for those of a node (I269). */
+import { CliError, failedError } from "../terminal/exit.js";
+import type { HttpRequest, HttpReply } from "./messages.js";
+
+const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
+
+/** Whether an answer would pass for a key's value, or for its absence, although no node has said so. */
+export function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
+  if (status === 200)
+    return KEY_PATH.test(path) && (headers["kvorum-context"] ?? headers["kvorum-siblings"]) === undefined;
+  if (status !== 404) return false;
+  const type = headers["content-type"] ?? "";
+  if (type.startsWith("application/vnd.kvorum+json")) return false;
+  return !type.startsWith("application/problem+json") || (method !== "HEAD" && !body.includes("urn:kvorum:not-found"));
+}
+
+export function foreignError(url: string, { method, path }: HttpRequest, { status, body }: HttpReply): CliError {
+  const advice = body.includes("urn:kvorum:no-such-route")
+    ? "the URL of a node has no path such as /v1, and a node of an earlier release has fewer routes"
+    : "is that the URL of a node?";
+  const detail = `${url} does not serve ${method} ${path.split("?")[0]} as a node does (HTTP ${status}); ${advice}`;
+  return failedError("not-kvorum", "Not a Kvorum node", detail);
+}

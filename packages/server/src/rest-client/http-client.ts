@@ -1,0 +1,226 @@
+/**
+ * An HTTP client for the commands. It differs from `fetch` in two ways: paths are sent exactly as given (`fetch`
+ * resolves `..`, which can be a key), and the server can refuse a large body before it is sent.
+ */
+import { Agent as HttpAgent, request as httpRequest, type ClientRequest, type IncomingMessage } from "node:http";
+import type { Agent as HttpsAgent, AgentOptions } from "node:https";
+import type { PeerCertificate } from "node:tls";
+import type { TlsOptions } from "@kvorum/client";
+import { namedIn } from "@kvorum/client/internal/tls";
+import { isGrant, tokenIdOf } from "@kvorum/core/checks";
+import { usageError } from "../terminal/exit.js";
+import { readAll } from "../terminal/io.js";
+import type { HttpRequest, HttpReply, Download } from "./messages.js";
+import { ConnectionError, neverConnected, isDistrusted, StaleConnection } from "./connection-error.js";
+import { targetOf, type Target } from "./target.js";
+import { isForeign, foreignError } from "./foreign-replies.js";
+import { isOffered, sendBody } from "./send-body.js";
+
+export interface HttpClientOptions {
+  /** The most connections that are open at the same time. */
+  readonly connections?: number;
+  /** A request fails if no byte arrives for this time. */
+  readonly silenceMs?: number;
+  /** Sent with every request. */
+  readonly token?: string | undefined;
+  /** For `https:` URLs whose certificate comes from the cluster's own authority. */
+  readonly tls?: TlsOptions | undefined;
+  /**
+   * The member that is asked at an address which the cluster has told. Its certificate need not list that address, if it
+   * names the member: members know each other the same way. `true`: any member.
+   */
+  readonly member?: string | true | undefined;
+  /** Called if the node can't be reached. Resolves with the URL of another member, which is asked from then on. */
+  readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
+  /** Called for each `Kvorum-Warning` of a response. */
+  readonly onWarning?: ((text: string) => void) | undefined;
+}
+
+export class HttpClient {
+  #target: Target;
+  findOther: HttpClientOptions["findOther"];
+  /** The running search for another member, which all requests that need one share. */
+  #search: Promise<void> | undefined;
+  #member: HttpClientOptions["member"];
+  readonly #agent: HttpAgent | HttpsAgent;
+  readonly #request: typeof httpRequest;
+  readonly #silenceMs: number;
+  readonly #onWarning: HttpClientOptions["onWarning"];
+  /** What it proves itself with, and how it knows the server: also for connections to the members' peer ports. */
+  readonly security: Pick<HttpClientOptions, "token" | "tls">;
+  readonly #credentials: Readonly<Record<string, string>>;
+
+  /** @throws CliError with the usage exit code, if `url` is not a URL. */
+  constructor(
+    url: string,
+    { connections = 8, silenceMs = 30_000, token, tls, member, findOther, onWarning }: HttpClientOptions = {},
+  ) {
+    this.#target = targetOf(url);
+    this.findOther = findOther;
+    this.#member = member;
+    this.#onWarning = onWarning;
+    const secure = this.url.startsWith("https:");
+    // TLS takes longer to load than most commands take without it.
+    const https = secure ? process.getBuiltinModule("node:https") : undefined;
+    const options = { keepAlive: true, maxSockets: connections };
+    this.#agent =
+      https === undefined
+        ? new HttpAgent(options)
+        : new https.Agent({ ...options, ...httpsOptions(tls, () => this.#member) });
+    this.#request = https?.request ?? httpRequest;
+    this.#silenceMs = silenceMs;
+    this.security = { token: token && tokenOf(token), tls };
+    this.#credentials = token === undefined ? {} : { authorization: `Bearer ${tokenOf(token)}` };
+  }
+
+  /** The node that is asked. */
+  get url(): string {
+    return this.#target.url;
+  }
+
+  /** A client with the same credentials for one member of the cluster. The caller closes it. */
+  toMember(member: string, url: string): HttpClient {
+    return new HttpClient(url, { connections: 1, silenceMs: this.#silenceMs, ...this.security, member });
+  }
+
+  /**
+   * Sends a request and reads the whole answer. If the server closed the kept-alive connection at that moment, a read
+   * is sent again; a write is not, because it may have arrived. @throws ConnectionError
+   */
+  async send(request: HttpRequest): Promise<HttpReply> {
+    const { url } = this;
+    try {
+      return await this.#once(request);
+    } catch (error) {
+      const isRead = request.method === "GET" || request.method === "HEAD";
+      if (error instanceof StaleConnection && isRead) return await this.send(request);
+      if (!(error instanceof ConnectionError && error.isUnconnected && (await this.moveFrom(url)))) throw error;
+      return await this.#once(request);
+    }
+  }
+
+  /** Goes over to another member, unless an earlier request has left the one at `url` already. False if none answers. */
+  async moveFrom(url: string): Promise<boolean> {
+    if (url === this.url) {
+      await (this.#search ??= this.findOther?.(url)
+        .then((other) => {
+          if (other === undefined) return;
+          this.#target = targetOf(other);
+          this.#member = true;
+        })
+        .finally(() => (this.#search = undefined)));
+    }
+    return url !== this.url;
+  }
+
+  /** Reads an answer that may be too large for memory, as a stream. @throws ConnectionError if no answer begins */
+  download(request: HttpRequest): Promise<Download> {
+    return new Promise((resolve, reject) => {
+      const outgoing = this.#open(request, this.#silenceMs);
+      outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
+      outgoing.on("response", (incoming: IncomingMessage) => {
+        outgoing.setTimeout(0);
+        endIfSilent(incoming, this.#silenceMs);
+        resolve({ status: incoming.statusCode ?? 0, headers: flat(incoming), body: incoming });
+      });
+      sendBody(outgoing, request);
+    });
+  }
+
+  /** Closes all connections. Running requests fail. */
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  #once(request: HttpRequest): Promise<HttpReply> {
+    return new Promise((resolve, reject) => {
+      const outgoing = this.#open(request, request.silenceMs ?? Math.max(this.#silenceMs, request.patienceMs ?? 0));
+      outgoing.on("error", (error) => reject(this.#failure(outgoing, error)));
+      outgoing.on("response", (incoming: IncomingMessage) => {
+        readAll(incoming).then(
+          (body) => {
+            // The server refused the request before its body was sent. It would read the next request as this body, so
+            // the connection cannot be used again.
+            if (!outgoing.writableFinished) outgoing.destroy();
+            if ("kvorum-warning" in incoming.headers)
+              for (const text of incoming.headersDistinct["kvorum-warning"] ?? []) this.#onWarning?.(text);
+            const reply = { status: incoming.statusCode ?? 0, headers: flat(incoming), body };
+            if (isForeign(request, reply)) reject(foreignError(this.url, request, reply));
+            else resolve(reply);
+          },
+          (error: NodeJS.ErrnoException) => reject(this.#failure(outgoing, error)),
+        );
+      });
+      sendBody(outgoing, request);
+    });
+  }
+
+  #open({ method, path, headers, body, offer }: HttpRequest, silenceMs: number): ClientRequest {
+    const bytes = body === undefined ? undefined : "open" in body ? body.bytes : body.byteLength;
+    const outgoing = this.#request({
+      // Unlike `setTimeout` alone, this also ends the wait for a connection to a machine that is off.
+      timeout: silenceMs,
+      agent: this.#agent,
+      hostname: this.#target.hostname,
+      port: this.#target.port,
+      path: this.#target.base + path,
+      method,
+      headers: {
+        ...this.#credentials,
+        ...headers,
+        // A proxy may decode these, and then another key would be read or written. The node compares the two paths.
+        ...(/%2[EF]/.test(path) ? { "kvorum-path": path.split("?")[0] as string } : {}),
+        ...(bytes === undefined ? {} : { "content-length": String(bytes) }),
+        ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
+      },
+    });
+    return outgoing.setTimeout(silenceMs, () => outgoing.destroy(new Error(`silent for ${silenceMs / 1000} seconds`)));
+  }
+
+  #failure(outgoing: ClientRequest, error: NodeJS.ErrnoException): ConnectionError {
+    const stale = outgoing.reusedSocket && (error.code === "ECONNRESET" || error.code === "EPIPE");
+    const isRead = outgoing.method === "GET" || outgoing.method === "HEAD";
+    const isUnsent = neverConnected.has(error.code ?? "") || isDistrusted(error);
+    const effect = isRead || isUnsent ? "none" : "unknown";
+    return stale ? new StaleConnection(this.url, error, effect) : new ConnectionError(this.url, error, effect);
+  }
+}
+
+/** In so many steps a download's silence is measured. */
+const SILENCE_STEPS = 10;
+
+/** While bytes wait for our reader, the socket is paused. That time is not the server's silence. */
+function endIfSilent(incoming: IncomingMessage, silenceMs: number): void {
+  const { socket } = incoming;
+  let bytesRead = socket.bytesRead;
+  let steps = 0;
+  const timer = setInterval(() => {
+    steps = socket.bytesRead > bytesRead || incoming.readableLength > 0 ? 0 : steps + 1;
+    bytesRead = socket.bytesRead;
+    if (steps > SILENCE_STEPS) incoming.destroy(new Error(`silent for ${silenceMs / 1000} seconds`));
+  }, silenceMs / SILENCE_STEPS).unref();
+  incoming.once("close", () => clearInterval(timer));
+}
+
+function flat({ headers }: IncomingMessage): Record<string, string | undefined> {
+  return Object.fromEntries(
+    Object.entries(headers).map(([name, value]) => [name, Array.isArray(value) ? value.join(", ") : value]),
+  );
+}
+
+function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOptions["member"]): AgentOptions {
+  const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map((text) => text && Buffer.from(text));
+  const checkServerIdentity = (host: string, shown: PeerCertificate): Error | undefined => {
+    const named = namedIn(shown.subjectaltname);
+    const member = asked();
+    if (named?.role === "member" && named.names.some((name) => member === true || member === name)) return undefined;
+    return process.getBuiltinModule("node:tls").checkServerIdentity(host, shown);
+  };
+  return { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), checkServerIdentity };
+}
+
+/** Its text isn't shown: it may be a token with a mistake. */
+function tokenOf(text: string): string {
+  if (tokenIdOf(text) !== undefined || isGrant(text)) return text;
+  throw usageError("the token is not valid: tokens begin with kvorum_");
+}

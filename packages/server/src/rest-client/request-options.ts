@@ -1,0 +1,107 @@
+/** The options of reads and writes, and the parameters and headers that carry them. */
+import { entityTag, parseLifetime, versionOfTag } from "@kvorum/core/checks";
+import { usageError } from "../terminal/exit.js";
+import type { Parameters } from "./paths.js";
+import { contextHeader } from "./replies.js";
+
+/**
+ * How many replies a request needs, and how long it may take. Words such as `quorum` are passed on as they are: the
+ * server checks them.
+ */
+export interface QuorumOptions {
+  readonly r?: string;
+  readonly w?: string;
+  readonly strict?: boolean;
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface ReadOptions extends QuorumOptions {
+  readonly local?: boolean;
+  /** The node merges the siblings. */
+  readonly merge?: boolean;
+  readonly document?: boolean | undefined;
+}
+
+export interface WriteOptions extends QuorumOptions {
+  readonly restore?: true | undefined;
+  /** `current`: the write replaces the versions that a quorum has now. */
+  readonly context?: string | undefined;
+  readonly contentType?: string | undefined;
+  readonly document?: boolean | undefined;
+  readonly ifAbsent?: boolean | undefined;
+  /** With or without the quotes of its ETag. */
+  readonly ifVersion?: string | undefined;
+  /** A duration, seconds, or `none`. */
+  readonly ttl?: string | undefined;
+  /** Milliseconds since the epoch. */
+  readonly expires?: number | undefined;
+  /** Whose history a delete erases: that of its key, or of all keys that begin with it. */
+  readonly purge?: true | "prefix" | undefined;
+  readonly idempotencyKey?: string;
+  /**
+   * 1 for the first attempt. A higher number tells the server that a write with the same idempotency key may already
+   * exist.
+   */
+  readonly attempt?: number;
+  /** The value is not an edit of what the context covers, so its version must not record changes. */
+  readonly isUnrelated?: boolean;
+  /** Send the headers first, and the body only if the server does not refuse them. */
+  readonly offer?: boolean;
+}
+
+/** A node that is up answers when a request's time is over. This much is added for the network and for a busy machine. */
+const ANSWER_MARGIN_MS = 2_000;
+
+/** For how long a node may be silent after a request with this timeout. */
+export function silenceAfter(timeoutMs: number): number {
+  return timeoutMs + ANSWER_MARGIN_MS;
+}
+
+export function readQuery({ r, strict, timeoutMs, local, merge, document }: ReadOptions): Parameters {
+  const asked = {
+    local: local || undefined,
+    siblings: document === true ? "document" : merge === true ? "merge" : undefined,
+  };
+  return { r, sloppy: strict === true ? false : undefined, timeout: timeoutMs, ...asked };
+}
+
+export function writeQuery({ r, w, strict, timeoutMs, document, purge, restore }: WriteOptions): Parameters {
+  const siblings = document === true ? "document" : undefined;
+  return { r, w, sloppy: strict === true ? false : undefined, timeout: timeoutMs, siblings, purge, restore };
+}
+
+export function writeHeaders(
+  { context, ifAbsent, ifVersion, ttl, expires, idempotencyKey, attempt, isUnrelated }: WriteOptions,
+  writer: string | undefined,
+): Record<string, string> {
+  const headers: Record<string, string> = {};
+  if (writer !== undefined) headers["kvorum-writer"] = encodeURIComponent(writer);
+  if (context !== undefined) headers[contextHeader] = headerSafe(context);
+  if (ttl !== undefined) headers["kvorum-ttl"] = secondsOf(ttl);
+  if (expires !== undefined) headers["kvorum-expires"] = String(expires);
+  if (isUnrelated === true) headers["kvorum-changes"] = "unknown";
+  if (ifAbsent === true) headers["if-none-match"] = "*";
+  if (ifVersion !== undefined) headers["if-match"] = entityTagOf(ifVersion);
+  if (idempotencyKey !== undefined) headers["idempotency-key"] = idempotencyKey;
+  if (attempt !== undefined) headers["kvorum-attempt"] = String(attempt);
+  return headers;
+}
+
+/** A lifetime as people write it, `30m`, `90` or `none`, as the server takes it: in seconds. @throws CliError */
+export function secondsOf(ttl: string): string {
+  const seconds = parseLifetime(ttl);
+  if (typeof seconds === "number") return seconds === 0 ? "none" : String(seconds);
+  throw usageError(`--ttl ${seconds}`);
+}
+
+function headerSafe(context: string): string {
+  if (/^[\x21-\x7e]*$/.test(context)) return context;
+  throw usageError("the context is not valid: a context contains only A-Z a-z 0-9 - _");
+}
+
+function entityTagOf(version: string): string {
+  if (version === "*") return version;
+  const bare = versionOfTag(version);
+  if (/^[\x21\x23-\x7e]+$/.test(bare)) return entityTag(bare);
+  throw usageError(`--if-version is ${JSON.stringify(version)}: it takes a version as kvorum get and put print it`);
+}

@@ -1,0 +1,55 @@
+/**
+ * Downloads a member's snapshot, and goes on with the same snapshot if the connection ends early: because it was cut, or
+ * because the member closed it while we uploaded a file. A new snapshot would not be of the same moment as the others'.
+ */
+import { randomUUID } from "node:crypto";
+import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { LENGTH_HEADER, OFFSET_HEADER, SNAPSHOT_HEADER } from "../api/rest/backups/headers.js";
+import { resumed } from "../backups/node/resumed.js";
+import { ConnectionError } from "./connection-error.js";
+import type { Download } from "./messages.js";
+
+/** Sends the request for a snapshot with these headers. Rejects unless the status is 200. */
+type Ask = (headers: Readonly<Record<string, string>>) => Promise<Download>;
+
+const PAUSES_MS = [100, 400, 1_500, 3_000];
+const CUT = new Set(["ECONNRESET", "EPIPE"]);
+/** A proxy may be restarting. At the first request, a refused connection means that the member is down. */
+const CUT_OR_REFUSED = new Set([...CUT, "ECONNREFUSED"]);
+
+export async function downloadSnapshot(ask: Ask): Promise<Readable> {
+  const name = randomUUID();
+  const from = (offset: number): Promise<Download> => ask({ [SNAPSHOT_HEADER]: name, [OFFSET_HEADER]: String(offset) });
+  const first = await persisting(CUT, () => from(0));
+  const bytes = Number(first.headers[LENGTH_HEADER.toLowerCase()]);
+  async function* contents(): AsyncGenerator<Uint8Array> {
+    const rest = async (offset: number): Promise<{ body: Readable; offset: number }> => {
+      const { body } = await persisting(CUT_OR_REFUSED, () => from(offset));
+      return { body, offset };
+    };
+    try {
+      // Not `yield*`, which would pass the reader's error on as if it were the connection's.
+      for await (const chunk of resumed(first.body, PAUSES_MS, rest)) yield chunk;
+    } finally {
+      // Asking for the end tells the member to delete the snapshot. If that fails, it does so a little later.
+      await from(bytes).then(
+        ({ body }) => body.resume(),
+        () => {},
+      );
+    }
+  }
+  return Readable.from(contents(), { objectMode: false }).once("close", () => first.body.destroy());
+}
+
+async function persisting(codes: ReadonlySet<string>, request: () => Promise<Download>): Promise<Download> {
+  for (const pauseMs of PAUSES_MS) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof ConnectionError && codes.has(error.code))) throw error;
+      await sleep(pauseMs);
+    }
+  }
+  return await request();
+}

@@ -1,0 +1,90 @@
+/** People know a table and its items by other names than those under which they are stored. */
+import type { TableName } from "../conflicts/table-items.js";
+import { isName } from "../dynamodb/model/limits.js";
+import type { KvorumApi } from "./api.js";
+import { CliError, usageError } from "../terminal/exit.js";
+import { query, segment } from "./paths.js";
+import { expect, jsonOf } from "./replies.js";
+
+export interface Name {
+  readonly bucket: string;
+  readonly key: string;
+  readonly sort?: string | undefined;
+  /** Of an item in a table. Requests need the stored names, in which numbers and bytes are not readable. */
+  readonly table?: TableName | undefined;
+}
+
+/** The names that the user wrote. */
+export function readableName(name: Name): Name {
+  const { table } = name;
+  return table === undefined ? name : { bucket: table.name, key: table.key, sort: table.sort };
+}
+
+/**
+ * A bucket need not be created, so a command that takes a table's name for a bucket's would find nothing, and succeed.
+ * @throws CliError if a table has the name, and the list of buckets shows that no bucket has it
+ */
+export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
+  const bucket = await bucketMeant(api, name);
+  if (bucket === name) return;
+  throw usageError(
+    `${name} is a table, not a bucket: use DynamoDB's API, or kvorum export without options for buckets. Its items can be read in the bucket ${bucket}`,
+  );
+}
+
+export interface NamedTable {
+  /** Where its items are. */
+  readonly bucket: string;
+  /** Whether a bucket has the same name; undefined if the token may not list the buckets. */
+  readonly hasNamesake: boolean | undefined;
+}
+
+/** Undefined if the token knows no table of this name. */
+export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTable | undefined> {
+  const bucket = await bucketOfTable(api, name).catch(async (error: unknown) => {
+    // Without a majority no table can be ruled out. But a bucket of that name would go first anyway.
+    const isUnknown = error instanceof CliError && error.problem.type === "urn:kvorum:quorum-not-met";
+    if (isUnknown && (await hasBucket(api, name)) !== false) return undefined;
+    throw error;
+  });
+  if (bucket === undefined) return undefined;
+  return { bucket, hasNamesake: await hasBucket(api, name) };
+}
+
+/** Undefined if the token may not list the buckets. */
+async function hasBucket({ http }: KvorumApi, name: string): Promise<boolean | undefined> {
+  const list = await http.send({ method: "GET", path: "/v1/buckets" });
+  if (list.status === 403) return undefined;
+  const { buckets } = jsonOf(expect(list, 200)) as { buckets: { name: string }[] };
+  return buckets.some((each) => each.name === name);
+}
+
+/** The bucket of a table's items, if only a table has the name; otherwise the name. */
+export async function bucketMeant(api: KvorumApi, name: string): Promise<string> {
+  const table = await tableNamed(api, name);
+  return table?.hasNamesake === false ? table.bucket : name;
+}
+
+/** The stored names of an item, if only a table has the name of the bucket; otherwise the same names. */
+export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
+  const bucket = await bucketMeant(api, name.bucket);
+  if (bucket === name.bucket) return name;
+  const typed = { key: name.key, sort: name.sort };
+  const reply = await api.http.send({ method: "GET", path: `/v1/tables/${segment(name.bucket)}${query(typed)}` });
+  const { key, sort } = jsonOf(expect(reply, 200)) as { key: string; sort?: string };
+  if (sort === undefined) throw usageError(`the table ${name.bucket} has a sort key: give its value with --sort`);
+  return { bucket, key, sort: sort || undefined, table: { name: name.bucket, ...typed } };
+}
+
+/** @throws CliError if the node is too busy to say, so that a table is not taken for an empty bucket */
+export async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
+  if (!isName(name)) return undefined;
+  const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
+    // If the URL is wrong, the command's own request will say so.
+    if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;
+    throw error;
+  });
+  const isAnswer = table !== undefined && [200, 503].includes(table.status);
+  const bucket = isAnswer ? jsonOf(expect(table, 200))["bucket"] : undefined;
+  return typeof bucket === "string" ? bucket : undefined;
+}

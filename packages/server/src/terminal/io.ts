@@ -1,0 +1,114 @@
+/**
+ * The streams, environment and signals that a command uses: those of the process, or a test's. Data goes to `stdout`,
+ * messages for people to `stderr`.
+ */
+import { once } from "node:events";
+import { fstatSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
+import { Writable, type Readable } from "node:stream";
+import { prepareForHangup } from "./hangup.js";
+import { invocationOf } from "./invocation.js";
+
+export type InputStream = Readable & { readonly isTTY?: boolean };
+export type OutputStream = Writable & { readonly isTTY?: boolean; readonly columns?: number };
+
+export interface Io {
+  readonly stdin: InputStream;
+  readonly stdout: OutputStream;
+  readonly stderr: OutputStream;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** How the user calls the command line: `kvorum`, or `npx kvorum`. */
+  readonly invocation?: string;
+  /** The name of the user who runs the process; undefined if the system has none. */
+  readonly user?: string | undefined;
+  /** The arguments before they were decoded; undefined if the system does not tell. */
+  argumentBytes?(): readonly Buffer[] | undefined;
+  /** Calls `listener` for each signal that asks the process to end, SIGHUP of a closed terminal included, until the returned function is called. */
+  onSignal(listener: (signal?: NodeJS.Signals) => void): () => void;
+  /** Set by a command whose work is not its output, such as a node: it goes on when stdout can no longer be written. */
+  outlivesReader?: boolean;
+  /** Ends the process immediately, without waiting for running operations. */
+  exitNow(code: number): void;
+}
+
+/** What an engine such as the live restore needs of its command in order to tell the user what it does. */
+export interface Terminal {
+  readonly io: Io;
+  /** Prints one line for people on stderr. */
+  say(line: string): void;
+}
+
+export function processIo(): Io {
+  const signals: NodeJS.Signals[] = ["SIGTERM", "SIGINT", "SIGUSR2"];
+  if (prepareForHangup()) signals.push("SIGHUP");
+  return {
+    stdin: process.stdin,
+    stdout: fstatSync(1).isFile() ? fileOutput() : process.stdout,
+    stderr: process.stderr,
+    env: process.env,
+    get invocation() {
+      // A program that reads the output finds the same commands on every machine.
+      if (process.stdout.isTTY !== true && process.stderr.isTTY !== true) return "kvorum";
+      return invocationOf(process.argv[1] ?? "", process.env);
+    },
+    user: userName(),
+    onSignal(listener) {
+      for (const signal of signals) process.on(signal, listener);
+      return () => signals.forEach((signal) => process.off(signal, listener));
+    },
+    exitNow: (code) => process.exit(code),
+  };
+}
+
+/** If a disk takes only a part of a write, `process.stdout` drops the rest silently, and an export would end as if it were whole. */
+function fileOutput(): Writable {
+  return new Writable({
+    write(chunk: Buffer, _, done) {
+      try {
+        writeFileSync(1, chunk);
+      } catch (error) {
+        return done(error as Error);
+      }
+      done();
+    },
+  });
+}
+
+function userName(): string | undefined {
+  try {
+    return userInfo().username;
+  } catch {
+    // In a container the process may run with a user id that has no name.
+    return undefined;
+  }
+}
+
+/**
+ * The width of the output in columns. Some terminals report 0, and files and pipes report nothing: a default is used
+ * for them.
+ */
+export function widthOf({ columns = 0 }: OutputStream): number {
+  return columns > 0 ? columns : 120;
+}
+
+/** Writes, and waits while the reader is slower than we are. */
+export async function write(stream: OutputStream, data: string | Uint8Array): Promise<void> {
+  if (!stream.write(data)) await once(stream, "drain");
+}
+
+export async function readAll(stream: Readable): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of stream) chunks.push(typeof chunk === "string" ? Buffer.from(chunk) : (chunk as Buffer));
+  return Buffer.concat(chunks);
+}
+
+/**
+ * Colours are used at a terminal, unless `NO_COLOR` is set (no-color.org) or the terminal cannot show them.
+ * `FORCE_COLOR` turns them on everywhere.
+ */
+export function wantsColour(stream: OutputStream, env: Io["env"]): boolean {
+  if ((env["NO_COLOR"] ?? "") !== "") return false;
+  const forced = env["FORCE_COLOR"];
+  if (forced !== undefined && forced !== "" && forced !== "0") return true;
+  return stream.isTTY === true && env["TERM"] !== "dumb";
+}
