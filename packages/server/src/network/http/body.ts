@@ -5,9 +5,9 @@ import { Refusal } from "./refusal.js";
 const EMPTY = new Uint8Array(0);
 
 /**
- * Calls `done` once with the whole body; a large body waits for its turn first. If the body is larger than `bytesMax`,
- * the answer is `too-large`: immediately if the headers announce the length, otherwise when the limit is exceeded. If
- * the client disconnects, `done` is not called.
+ * Calls `done` once with the whole body. A large body first waits until the node has memory to process it. If the body
+ * is larger than `bytesMax`, the response is `too-large`: immediately if the headers announce the length, otherwise
+ * when the limit is exceeded. If the client disconnects, `done` is not called.
  */
 export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Array) => void): void {
   const { request } = exchange;
@@ -16,7 +16,7 @@ export function readBody(exchange: HttpExchange, bytesMax: number, done: (body: 
   const announcedBytes = isChunked ? 0 : Number(headers["content-length"] ?? 0);
   if (announcedBytes > bytesMax) throw tooLarge(exchange, `${announcedBytes} bytes`, bytesMax);
   if (announcedBytes === 0 && !isChunked) return done(EMPTY);
-  // The client may have disconnected while the request waited for its turn. Then no further event comes.
+  // The client may have disconnected while the request was queued. The stream then emits no further event to wait for.
   if (request.destroyed) return exchange.abandon();
   if (!isChunked && request.complete && request.readableLength === announcedBytes) {
     // A small body usually arrives with its headers, and needs no listeners.
@@ -43,7 +43,7 @@ function collect(exchange: HttpExchange, bytesMax: number, done: (body: Uint8Arr
   const onData = (chunk: Buffer): void => {
     exchange.run(() => take(chunk));
     if (exchange.open) return;
-    // The request was refused, so the rest of the body is ignored and the chunks are released.
+    // The request was rejected, so the rest of the body is ignored and the chunks are released.
     stop();
     chunks.length = 0;
   };

@@ -1,6 +1,6 @@
 /**
- * Answers requests that Node's parser could not read as HTTP, or that did not arrive in time. Since there is no
- * response object for them, the answer is written directly to the socket.
+ * Responds to requests that Node.js could not parse as HTTP, or that did not arrive in time. Node.js creates no
+ * response object for them, so the response is written directly to the socket.
  */
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -8,8 +8,9 @@ import type { LingerLimits } from "./linger.js";
 import type { Answer, HttpProblem } from "./refusal.js";
 
 /**
- * Handles the server's `clientError`. No part of the request was carried out. What the client still sends is thrown
- * away for a while: closing a connection with unread bytes resets it, and the client may then miss the answer.
+ * Handles the server's `clientError` event. No part of the request was executed. The socket stays open for a while and
+ * discards what the client still sends: closing a connection with unread bytes resets it, and the client may then miss
+ * the response.
  */
 export function answerBrokenRequest(
   error: NodeJS.ErrnoException,
@@ -17,7 +18,7 @@ export function answerBrokenRequest(
   api: { answerTo(problem: HttpProblem): Answer },
   limits: LingerLimits,
 ): void {
-  // The parser reports its error again for each further piece of the request.
+  // The parser reports its error again for each further chunk of the request, which has had its response already.
   if (socket.writableEnded && error.code?.startsWith("HPE_")) return;
   if (error.code === "ECONNRESET" || !socket.writable) {
     socket.destroy();

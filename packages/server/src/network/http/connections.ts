@@ -1,32 +1,42 @@
 /**
  * The connections of the HTTP server: limits their memory (I100), and decides when their requests begin (I101).
  *
- * A client may send several requests on one connection without waiting for the answers. Node's server passes them on as
- * soon as it has read them, and only keeps the answers in order. So a GET could be carried out before a PUT that was
- * sent earlier, and a client that never reads would fill the memory with answers. Therefore a request begins only when
- * the client has received the previous answer, as RFC 9112 (§9.3.2) requires for requests that change something.
+ * A client may send several requests on one connection without waiting for the responses (pipelining). The server of
+ * Node.js passes them on as soon as it has read them, and only keeps the responses in order. So a GET could run before
+ * a PUT that was sent earlier, and a client that never reads would fill the memory with responses. Therefore a request
+ * begins only when the client has received the previous response, as RFC 9112 (§9.3.2) requires for requests that
+ * change something.
  */
 import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Hangup, MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
 const POLL_MS = 10;
-/** The memory that Node uses for an open connection, and for a request that has not begun (measured, rounded up). */
+/**
+ * The bytes of memory that Node.js uses for an open connection, and for a pipelined request that has not begun
+ * (measured, rounded up).
+ */
 export const CONNECTION_BYTES = 16 * 1024;
 export const WAITING_REQUEST_BYTES = 4 * 1024;
 
 /**
- * Bodies leave this share of the memory to new connections. A request that the node holds is never cut off, so such
- * requests could otherwise fill the memory, and a health check would find its connection closed.
+ * The fraction of the connections' memory that request bodies may not use, so that it stays free for new connections. A
+ * connection is not closed while the node works on its request, so such requests could otherwise fill the memory, and
+ * the connection of a health check would be rejected.
  */
 const SPARE_SHARE = 1 / 32;
 
-/** Connections that wait for the node are not closed for room. Those that last may take this share of both limits (I1041). */
+/**
+ * The fraction of the limits on connections and on their memory that long-lived ("lasting") connections may use, such
+ * as watchers and WebSockets. They are not closed to make room for others, so they must leave some for ordinary
+ * requests (I1041).
+ */
 const LASTING_SHARE = 3 / 4;
 
 /**
- * An answer above the first size is written in pieces of the second, because Node reports only the end of a write. The
- * system often takes a smaller one at once, which frees its memory sooner than pieces would.
+ * A response larger than `WHOLE_BYTES_MAX` is written in pieces of `PIECE_BYTES`. Node.js reports only the end of a
+ * write, so only pieces show whether the client is still reading. A smaller response is written in one call: the kernel
+ * often accepts all of it at once, which frees its memory sooner.
  */
 const WHOLE_BYTES_MAX = 2 * 1024 * 1024;
 const PIECE_BYTES = 64 * 1024;
@@ -50,15 +60,18 @@ export class Connections {
   readonly #open = new Map<Socket, Connection>();
   readonly #lasting = new Map<Connection, number>();
   #lastingBytes = 0;
-  /** The number of requests that have begun and are not answered. */
+  /** The number of requests that have begun and have no response yet. */
   requests = 0;
   #isStopping = false;
   /**
-   * For how many reasons the node will stop soon. Requests are still answered, but each answer closes its connection, so
-   * that its client opens the next one to another node.
+   * The number of calls of {@link leave} that are in effect. While there is one, requests are still served, but each
+   * response closes its connection, so that the client opens its next connection to another node.
    */
   #reasonsToLeave = 0;
-  /** When the last request of a client came. Health checks and metrics do not count. */
+  /**
+   * When the last request of a client arrived, on the monotonic clock. Health checks and requests for metrics do not
+   * count.
+   */
   askedAtMs = 0;
 
   constructor(limits: ConnectionLimits, clock: Clock) {
@@ -95,7 +108,7 @@ export class Connections {
     server.on("connection", (socket: Socket) => this.#accept(socket));
   }
 
-  /** Undefined if the connection was closed. */
+  /** The connection of this socket; undefined if it was closed. */
   of(socket: Socket): Connection | undefined {
     return this.#open.get(socket);
   }
@@ -107,7 +120,10 @@ export class Connections {
     return Math.floor(Math.min(httpConnectionsMax, httpBytesMax / bytes) * (kind === "request" ? 1 : LASTING_SHARE));
   }
 
-  /** Lets a connection stay for long, until it closes or {@link endLasting} is called. False if too many do. */
+  /**
+   * Registers a connection as long-lived, until it closes or {@link endLasting} is called. Returns false if it is
+   * closed, or if long-lived connections have used up their share of the limits.
+   */
   beginLasting(connection: Connection): boolean {
     this.endLasting(connection);
     const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
@@ -127,8 +143,9 @@ export class Connections {
   }
 
   /**
-   * Lets clients go to other nodes. Resolves when no request has come for `quietMs`, or after {@link LEAVING_MAX} times
-   * as long. `takenBack` undoes this call, also after that.
+   * Prepares a shutdown: from now on each response closes its connection, so that clients move to other nodes. Resolves
+   * when no request has arrived for `quietMs`, or at the latest after {@link LEAVING_MAX} times as long. Aborting
+   * `takenBack` returns to normal service, even after the promise has resolved.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     this.#reasonsToLeave++;
@@ -146,8 +163,8 @@ export class Connections {
   }
 
   /**
-   * Refuses new requests. Resolves when all running ones are answered and the system has accepted the answers, or after
-   * `graceMs`.
+   * Rejects new requests from now on. Resolves when all running requests have their responses and the kernel has
+   * accepted those bytes, or after `graceMs`.
    */
   drain(graceMs: number): Promise<void> {
     this.#isStopping = true;
@@ -161,25 +178,31 @@ export class Connections {
     });
   }
 
-  /** Answers the requests that are still running, so that their clients get a reason before their connections are cut. */
+  /**
+   * Fails the requests that are still running, so that their clients get an error that says why, before their
+   * connections are closed.
+   */
   giveUp(): void {
     for (const { running } of this.#open.values()) running?.giveUp();
   }
 
-  /** Node's server waits for connections that have asked for an upgrade, but does not close them. */
+  /**
+   * Closes all connections except those that outlive the server. When the server of Node.js closes, it waits for
+   * upgraded connections (WebSockets), but does not close them itself.
+   */
   closeAll(): void {
     for (const { socket, outlivesServer } of this.#open.values()) if (!outlivesServer) socket.destroy();
   }
 
   /**
-   * Accepts a connection. If there is no memory left for it, another connection that waits for its client is closed. So
+   * Accepts a connection. If there is no memory left for it, an idle connection or that of a slow client is closed. So
    * health checks and ordinary clients are served even if thousands of connections send nothing.
    */
   #accept(socket: Socket): void {
     const nowMs = this.#clock.monotonicMs();
     const account = this.#budget.open(socket.remoteAddress ?? "", nowMs, () => socket.destroy());
-    // Node reports a request only when it has read all headers. So their largest possible size is reserved from the
-    // start.
+    // Node.js reports a request only when it has read all headers, so their bytes cannot be counted as they arrive.
+    // Their largest possible size is reserved from the start instead.
     const headBytes = CONNECTION_BYTES + this.#limits.httpHeaderBytesMax;
     const isBelowMax = this.#open.size < this.#limits.httpConnectionsMax || this.#budget.cutOne(account, nowMs);
     if (!isBelowMax || !account.take(headBytes, nowMs)) {
@@ -206,17 +229,23 @@ export class Connections {
 }
 
 export class Connection {
-  /** Requests that the client has sent before it received the previous answer. */
+  /** Pipelined requests: those that the client has sent before it received the previous response. */
   readonly #waiting: Begin[] = [];
   #isBusy = false;
-  /** Whether pieces of an answer are still to be passed to Node. */
+  /** Whether a large response is being written in pieces, and some of them are still to be passed to Node.js. */
   #isWriting = false;
-  /** It carries no requests any more. It is never idle, and a node that stops does not wait for it. */
+  /**
+   * Whether the connection has become a WebSocket, and so carries no more HTTP requests. It then never counts as idle,
+   * and a stopping node does not wait for its output.
+   */
   isUpgraded = false;
-  /** Its new protocol closes it, when the node has stopped. */
+  /**
+   * Whether {@link Connections.closeAll} leaves this upgraded connection open, because its WebSocket's protocol closes
+   * it once the node has stopped.
+   */
   outlivesServer = false;
   readonly hangup = new Hangup();
-  /** The request that has begun and is not answered. */
+  /** The request of this connection that has begun and has no response yet. */
   running: { giveUp(): void; waitNoLonger(): void } | undefined;
 
   constructor(
@@ -228,8 +257,8 @@ export class Connection {
   ) {}
 
   /**
-   * Calls `begin` now, or when the previous requests are answered. Each request that has begun must call {@link
-   * answered} once.
+   * Calls `begin` now, or when the earlier requests of this connection have their responses. Closes the connection if
+   * the client has pipelined too many. Each request that has begun must call {@link answered} once.
    */
   take(begin: Begin): void {
     if (!this.#isBusy) return this.#begin(begin);
@@ -247,12 +276,15 @@ export class Connection {
     return this.account.take(bytes, this.clock.monotonicMs(), this.spareBytes);
   }
 
-  /** Says whether the node is waiting for the client to send more of the request. */
+  /**
+   * Records whether the node is waiting for the client to send more of the request. The client's speed is measured only
+   * during such a wait, and slow clients are disconnected first when memory is short.
+   */
   expects(isMore: boolean): void {
     this.account.wait(isMore ? "peer" : "node", this.clock.monotonicMs());
   }
 
-  /** Sends the body and ends the answer. */
+  /** Sends the body and ends the response. A large body is written in pieces. */
   write(response: ServerResponse, body: Uint8Array | undefined): void {
     if (body === undefined || body.length <= WHOLE_BYTES_MAX) return void response.end(body);
     let at = 0;
@@ -269,21 +301,22 @@ export class Connection {
       response.write(body.subarray(at - PIECE_BYTES, at), next);
     };
     this.#isWriting = true;
-    // If the client closes its side, Node sends only what it has been given by then.
+    // If the client half-closes the connection, Node.js sends only the bytes that it already has. So it must get the
+    // whole rest of the body before it handles that event.
     this.socket.prependListener("end", finish);
     next();
   }
 
   /**
-   * The answer was passed to Node. The next request begins when the client has received it. Then `heldBytes`, the
-   * memory of this request and its answer, are free again.
+   * Call this when the response has been passed to Node.js. Once the client has received it, `heldBytes` (the memory of
+   * the request and its response) are released, and the next request begins.
    */
   answered(response: ServerResponse, heldBytes: number): void {
     this.running = undefined;
     if (this.isUpgraded) return;
     const unreadBytes = response.writableLength;
     if (unreadBytes === 0 && !this.#isWriting && this.#waiting.length === 0) return this.#end(heldBytes);
-    // From now on the node waits for the client to read the answer, whose memory is already counted.
+    // From now on the node waits for the client to read the response, whose memory is already counted.
     this.#awaitReader();
     response.once("finish", () => this.#end(heldBytes));
   }
@@ -295,8 +328,8 @@ export class Connection {
   }
 
   /**
-   * Gives the client the time for one piece. Earlier pieces earn it no more: the system's buffers take megabytes even
-   * from a client that reads nothing.
+   * Restarts the measurement of how fast the client reads, and allows it the time to read one piece. Earlier pieces
+   * give it no credit, because the kernel's buffers accept megabytes even for a client that reads nothing.
    */
   #awaitReader(): void {
     this.account.wait("peer", this.clock.monotonicMs());
@@ -315,9 +348,10 @@ export class Connection {
     this.#isBusy = next !== undefined;
     if (next === undefined) return this.account.wait("nothing", this.clock.monotonicMs());
     this.account.release(WAITING_REQUEST_BYTES);
-    // In a later turn, so that a client with many requests ahead does not keep all others waiting.
+    // The next request begins in a later turn of the event loop, so that a client with many pipelined requests does not
+    // keep all other clients waiting.
     setImmediate(() => {
-      // The client has disconnected: its next request is not carried out.
+      // If the client has disconnected meanwhile, its next request is not executed.
       if (!this.socket.destroyed) this.#begin(next);
     });
   }

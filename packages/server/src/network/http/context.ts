@@ -1,4 +1,4 @@
-/** What the requests of all APIs over HTTP share. */
+/** The limits, memory budgets and services that the requests of all APIs over HTTP share. */
 import type { Clock, Faults, Log, MemoryGauge } from "@kvorum/core";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";

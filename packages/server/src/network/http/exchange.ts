@@ -1,4 +1,7 @@
-/** One HTTP request and its answer: its turn, its memory, its line in the log and in the metrics. Each API extends it. */
+/**
+ * One HTTP request and its response: when the request may begin, how much memory it holds, and how it is logged and
+ * counted in the metrics. Each API has a subclass.
+ */
 import { randomInt } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { pipeline, type Readable } from "node:stream";
@@ -19,13 +22,15 @@ export interface Arrival {
   readonly response: ServerResponse;
   /** The request's name in the metrics; undefined if it is not measured. */
   readonly operation: Operation | undefined;
-  /** Whether it is about one key, and so begins and is answered with others (request-groups.ts). */
+  /**
+   * Whether the request is for a single key. Such requests begin and get their responses in groups (request-groups.ts).
+   */
   readonly isGrouped: boolean;
 }
 
 /**
- * Answers up to this size need no memory of their own in the connection's budget: they use that of the request's
- * headers, which are not needed any more.
+ * A response up to this size is not charged to the connection's memory budget. It uses the memory that was reserved for
+ * the request's headers, which are no longer needed.
  */
 const ANSWER_BYTES_FREE = 32 * 1024;
 
@@ -47,13 +52,19 @@ const NO_TIME: HttpProblem = {
   effect: "unknown",
 };
 
-/** Ids that are safe in a header and in a log. Others are replaced. */
+/**
+ * The request IDs that a client may choose: those that are safe in a header and in a log. The node replaces others with
+ * an ID of its own.
+ */
 const REQUEST_ID = /^[\w.:/+=-]{1,128}$/;
-/** Another one in each process, so that ids of several nodes differ. */
+/** The prefix of generated request IDs. It is random for each process, so that the IDs of different nodes differ. */
 const FIRST_ID = randomInt(2 ** 40).toString(36);
 let nextId = 1;
 
-/** Runs `step` when the client has received the answers to its earlier requests on this connection, and the node has time for it. */
+/**
+ * Creates the exchange for a request, and runs its handler `step`. That waits until the client has received the
+ * responses to its earlier requests on this connection, and until the request queue lets the request begin.
+ */
 export function begin<Api extends HttpContext, Exchange extends HttpExchange>(
   Kind: new (api: Api, arrival: Arrival, connection: Connection) => Exchange,
   api: Api,
@@ -75,15 +86,15 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   readonly operation: Operation | undefined;
   readonly #isGrouped: boolean;
   readonly #startedMs: number;
-  /** The name of the request in the log: what the client sent as `X-Request-Id`, or a new one. */
+  /** The request's ID in the log: what the client sent as `X-Request-Id`, or a generated one. */
   readonly id: string;
-  /** The part of its timeout that has passed before its handler began. */
+  /** How long the request waited in the request queue before its handler began. That time counts toward its timeout. */
   waitedMs = 0;
   /** The handler, while the request is in the request queue. */
   #queued: (() => void) | undefined;
   #open = true;
   #asked = false;
-  /** The bytes that this request uses of the connection's memory budget, for its body and for a large answer. */
+  /** The bytes that this request uses of the connection's memory budget, for its body and for a large response. */
   #heldBytes = 0;
   #awaitsContinue: boolean;
   #reading: RequestReads | undefined;
@@ -109,21 +120,24 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     if (this.id === given) response.setHeader("X-Request-Id", given);
   }
 
-  /** Answers with an error in the API's format. */
+  /** Responds with an error in the API's format. */
   abstract fail(problem: HttpProblem): void;
 
-  /** Says that a body exceeds `bytesMax`. `size` is "so many bytes", or "more". */
+  /**
+   * Returns the error message for a body that exceeds `bytesMax`. `size` is a text such as "2048 bytes", or "more" if
+   * the length is not known.
+   */
   abstract tooLarge(size: string, bytesMax: number): string;
 
-  /** Answers with the error if it is one that the API's handlers throw on purpose. */
+  /** If `error` is one that the API's handlers throw on purpose, sends it as the response and returns true. */
   protected abstract answers(error: unknown): boolean;
 
-  /** Whether the request is not answered yet. */
+  /** Whether the request still awaits its response. */
   get open(): boolean {
     return this.#open;
   }
 
-  /** How long its client is willing to wait. */
+  /** How long the client is willing to wait for the response. */
   get timeoutMs(): number {
     return this.api.limits.requestTimeoutMs;
   }
@@ -132,7 +146,11 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     return { arrivedAtMs: this.#startedMs, hangup: this.connection.hangup };
   }
 
-  /** Runs `step` of a request that may write, unless its call may have ended while the process was paused (I1142). */
+  /**
+   * Runs `step`, the handler of a request that may write, unless the request is stale. It may have waited while this
+   * process was paused, and its client may have given up meanwhile. The write could then take effect long after the
+   * call has ended, so the node may reject it (I1142).
+   */
   unlessLate({ attempts }: Pick<NodeApi, "attempts">, step: () => void): void {
     let isWaiting = false;
     attempts.screenWrite(this.requester, (refusal) => {
@@ -143,7 +161,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     isWaiting = true;
   }
 
-  /** Runs `step`, which is the rest of a request whose body has arrived after its head. */
+  /**
+   * Runs `step`, the rest of the handler of a request whose body arrived later than its headers. An API can override
+   * this to repeat checks that may be out of date by then.
+   */
   afterBody(step: () => void): void {
     step();
   }
@@ -168,12 +189,16 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     this.run(isRefused ? () => this.fail(WAITED_TOO_LONG) : handler);
   }
 
-  /** The client has closed its side: either it has nothing more to send, or it has given up. */
+  /**
+   * Takes the request out of the request queue, because the client has half-closed the connection. Either the client
+   * just has nothing more to send, and the request begins now, or it has given up. If the queue is behind, the second
+   * is likely, and the request is rejected.
+   */
   waitNoLonger(): void {
     if (requestQueue.remove(this)) this.proceed(requestQueue.isBehind);
   }
 
-  /** Runs a part of a handler. What it throws becomes the answer. */
+  /** Runs a part of a handler, and turns an error that it throws into the response. */
   run(step: () => void): void {
     try {
       step();
@@ -182,7 +207,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     }
   }
 
-  /** An error that is neither a {@link Refusal} nor the API's own is a bug: it is logged, and the answer is 500. */
+  /**
+   * Responds to an error that a handler has thrown. One that is neither a {@link Refusal} nor the API's own is a bug:
+   * it is logged, and the status is 500.
+   */
   caught(error: unknown): void {
     if (error instanceof Refusal) return this.fail(error.problem);
     if (this.answers(error)) return;
@@ -194,15 +222,16 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Refuses the requests of unknown web pages (I120), and answers a browser that asks whether a page may send one.
-   * Returns whether the request is still to be answered. `route`: the path of its route.
+   * Applies the rules for browsers and proxies: rejects requests from web pages that are not allowed (I120), and
+   * responds to CORS preflights. Returns true if the request still needs a response. `route` is the path of the route
+   * that it matched.
    */
   admitsPage(route: string, cors: CorsRules): boolean {
     const { origins } = this.api;
     const { method, headers } = this.request;
     const forPage = origins.answerHeadersFor(headers.origin, cors);
-    // These headers allow the page to read the answer. They are set on the response itself, so that they are also sent
-    // with errors.
+    // These CORS headers allow the page to read the response. They are set on the response object, so that they are
+    // also sent with errors.
     if (forPage !== undefined)
       for (const [name, value] of Object.entries(forPage)) this.response.setHeader(name, value as string);
     const isGuarded = origins.allowsProxies() || OPEN_TO_PROXIES.test(route);
@@ -217,19 +246,28 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     if (this.api.connections.isStopping) throw new Refusal("stopping", "this node is stopping; ask another one");
   }
 
-  /** Calls `run` when the request is answered or abandoned, or its stream has ended. */
+  /**
+   * Calls `run` when the request has its response or is abandoned. For a streamed response, that is when the stream
+   * ends.
+   */
   whenAnswered(run: () => void): void {
     if (this.#open) (this.#whenAnswered ??= []).push(run);
     else run();
   }
 
-  /** Call this before the node is asked: from then on the request may have an effect. */
+  /**
+   * Call this before passing the request to the node. From then on it may have taken effect, so later errors report the
+   * effect `unknown`.
+   */
   asking(): void {
     if (this.#isGrouped && !this.#asked) this.api.groups.running++;
     this.#asked = true;
   }
 
-  /** Counts received bytes of the body as used memory, until the request is answered. */
+  /**
+   * Counts received bytes of the body as used memory, until the response is sent. Throws `overloaded` if they do not
+   * fit.
+   */
   received(bytes: number): void {
     if (!this.connection.received(bytes)) {
       const detail =
@@ -241,13 +279,14 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Runs `step`, which works on a body of so many bytes. Parsed and sent to the owners, a body takes several times its
-   * size, so only a few large ones run at once (I490). A single value never waits.
+   * Runs `step`, which processes a body of `bytes` bytes, once there is memory for that. While it is parsed and sent to
+   * the owners, a body takes several times its size, so only a few large ones are processed at once (I490). A body no
+   * larger than the limit for one value never waits.
    */
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
     if (bytes <= limits.valueBytesMax) return this.#runIfAdmitted(bytes, step);
-    // A compressed body has had a turn already.
+    // A compressed body comes here twice, before and after it is inflated. The second reservation replaces the first.
     this.#turn?.release();
     this.#turn = new Reservation(bodies, {
       wantedBytes: () => bytes,
@@ -265,7 +304,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     else this.run(step);
   }
 
-  /** Counts the values that the request reads as used memory, until it is answered. A request calls this once at most. */
+  /**
+   * Returns the object that counts the values which this request reads as used memory, until the response is sent. A
+   * request calls this at most once.
+   */
   reading(plan: ReadPlan): RequestReads {
     this.#reading = new RequestReads(this.api.reads, plan, () => this.#open && !this.request.socket.destroyed);
     return this.#reading;
@@ -279,8 +321,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Answers with a status, headers and a body. The content length is added to `headers`. `body` is undefined only for a
-   * status that never has one.
+   * Sends the response, and adds the content length to `headers`. `body` is undefined only for a status that never has
+   * one. `result` is the outcome's name in the metrics and the log.
    */
   send(status: number, headers: OutgoingHttpHeaders, body: Uint8Array | undefined, result = "ok"): void {
     if (!this.#open) return;
@@ -312,8 +354,8 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   }
 
   /**
-   * Sends an answer that is too large for memory, as fast as the client reads it. Calls `done` at the end, also if the
-   * client disconnects or stops reading.
+   * Streams a response that is too large for memory, as fast as the client reads it. Calls `done` at the end, also if
+   * the client disconnects or stops reading.
    */
   stream(headers: OutgoingHttpHeaders, body: Readable, done: () => void): void {
     const { response, api } = this;
@@ -329,22 +371,25 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     });
   }
 
-  /** Another protocol has answered the request, and keeps the connection. */
+  /** Ends this exchange after a WebSocket has taken over the connection, and has sent the response (101) itself. */
   upgraded(): void {
     this.response.detachSocket(this.request.socket);
     this.response.statusCode = 101;
     this.connection.isUpgraded = true;
-    // No further head will come.
+    // No further HTTP request will arrive, so the memory that was reserved for headers is released.
     this.connection.account.release(this.api.limits.httpHeaderBytesMax);
     this.#close("ok");
   }
 
-  /** The node stops, and waits no longer for this request. An answer that has begun can only be cut off. */
+  /**
+   * Fails the request because the node is stopping and cannot wait for it any longer. If the response has already
+   * begun, no error can be sent, and closing the connection cuts it off.
+   */
   giveUp(): void {
     if (!this.response.headersSent) this.fail(NO_TIME);
   }
 
-  /** The client disconnected before its request began, so no answer can reach it. */
+  /** Ends the exchange without a response, because the client has disconnected. */
   abandon(): void {
     if (this.#open) this.#close("aborted");
   }

@@ -2,9 +2,12 @@
 import { ampleMemory, limits, type MemoryLimits } from "@kvorum/core";
 
 export type HttpLimits = MemoryLimits & { readonly [Name in keyof typeof limits]: number } & {
-  /** What one address may hold while others need room. */
+  /** How much of the connections' memory one client address may hold while other addresses need some. */
   readonly httpShareBytesMax: number;
-  /** What all connections may hold while one large request exceeds `httpBytesMax`; 0 if none needs to. */
+  /**
+   * The hard limit for all connections together, while one of them exceeds `httpBytesMax` for a request that would
+   * otherwise never fit. 0 if `httpBytesMax` is large enough for every request.
+   */
   readonly httpOverdraftBytesMax: number;
 };
 
@@ -15,7 +18,8 @@ export function httpLimits(memory = ampleMemory): HttpLimits {
     ...memory,
     httpShareBytesMax: memory.httpBytesMax / 2,
     httpOverdraftBytesMax: part < 1 ? ampleMemory.httpBytesMax : 0,
-    // These connections are never closed for room, so they must leave some.
+    // The connections of watchers and event streams are not closed to make room for others. So their limits shrink with
+    // the memory, to leave some for ordinary requests.
     httpWatchersMax: Math.ceil(limits.httpWatchersMax * part),
     httpEventStreamsMax: Math.ceil(limits.httpEventStreamsMax * part),
   };

@@ -1,7 +1,7 @@
 /**
- * Answers a request before its body has arrived, in such a way that the client receives the answer. If a connection is
- * closed while unread data arrives, the system resets it, and the client loses the answer (RFC 9112 §9.6). So the
- * answer is sent first, then the rest of the body is read and dropped, up to a limit.
+ * Responds to a request before its body has arrived, in such a way that the client receives the response. If a
+ * connection is closed while unread data arrives, the kernel resets it, and the client loses the response (RFC 9112
+ * §9.6). So the response is sent first, and then the rest of the body is read and dropped, up to a limit.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 
@@ -10,7 +10,10 @@ export interface LingerLimits {
   readonly httpLingerIdleMs: number;
 }
 
-/** `headers` must contain the content length, because the connection stays open after the end of the answer. */
+/**
+ * `headers` must contain the content length. The connection stays open after the last byte, so the client could not
+ * otherwise tell that the response is complete.
+ */
 export function answerAndLinger(
   request: IncomingMessage,
   response: ServerResponse,
@@ -22,7 +25,7 @@ export function answerAndLinger(
   else response.write(answer.body);
 
   let allowedBytes = limits.httpLingerBytesMax;
-  // Closes the connection, because the answer says `Connection: close`.
+  // Ending the response closes the connection, because its headers say `Connection: close`.
   const close = (): void => {
     if (!response.writableEnded) response.end();
   };

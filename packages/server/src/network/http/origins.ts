@@ -1,7 +1,7 @@
 /**
- * Refuses requests of other sites' web pages (I120). A user's browser may be able to reach this node and would send it
- * the requests of any page that the user has open. So `Host`, `Origin` and `Sec-Fetch-Site` are checked for every
- * request.
+ * Rejects requests from other sites' web pages. A user's browser may be able to reach this node, and would send it the
+ * requests of any page that the user has open. So `Host`, `Origin` and `Sec-Fetch-Site` are checked for every request
+ * (I120).
  */
 import { quoted } from "@kvorum/core/checks";
 import { isIP } from "node:net";
@@ -14,22 +14,31 @@ export interface OriginOptions {
    * containers are always allowed.
    */
   readonly hosts: readonly string[];
-  /** Whether the node's certificate lists this name, which makes it one of `hosts`. */
+  /** Whether the node's TLS certificate lists this host name. Such a name is allowed as if it were in `hosts`. */
   readonly isCertified?: (host: string) => boolean;
   /** The origins of web pages that may use this node, such as `https://app.example` or `https://*.app.example`. */
   readonly corsOrigins: readonly string[];
-  /** Whether the node asks for tokens or runs with `--insecure`. Otherwise it refuses requests from a proxy. */
+  /**
+   * Whether requests through a reverse proxy are accepted, which is the case if the node requires tokens or runs with
+   * `--insecure`.
+   */
   readonly allowsProxies?: () => boolean;
 }
 
-/** What an allowed page may send to an API, and read of its answers. Each is a list with commas. */
+/**
+ * An API's CORS rules: what an allowed page may send, and which response headers it may read. Each field is a
+ * comma-separated list.
+ */
 export interface CorsRules {
   readonly methods: string;
   readonly requestHeaders: string;
   readonly answerHeaders: string;
 }
 
-/** The domains under which containers find their machine and each other. None of them can be registered. */
+/**
+ * The domains under which containers find their host and each other. Nobody can register them in the public DNS, so a
+ * hostile site cannot use them.
+ */
 const LOCAL_DOMAINS = [
   ...["docker", "testcontainers", "containers", "rancher-desktop", "lima", "orb", "minikube", "k3d"].map(
     (tool) => `.${tool}.internal`,
@@ -59,7 +68,10 @@ export class Origins {
     this.#corsOrigins = new AllowedOrigins(corsOrigins);
   }
 
-  /** Why a request with these headers is refused; undefined if it is allowed. `route`: the path of its route. */
+  /**
+   * Why a request with these headers is rejected; undefined if it is allowed. `route` is the path of the route that it
+   * matched.
+   */
   refusalOf(headers: IncomingHttpHeaders, route: string): string | undefined {
     const { host, origin } = headers;
     if (host !== undefined && !this.#judged.has(host)) {
@@ -74,11 +86,14 @@ export class Origins {
     if (site === undefined || site === "same-origin") {
       // The console's scripts are no secret, and browsers load them with an `Origin`.
       if (isOwn(origin, host) || route.startsWith("/assets/")) return undefined;
-      // A proxy may have replaced `Host`. Then the browser tells that the page is the node's own, but only over HTTPS and on
-      // loopback. Elsewhere `Kvorum-Path` does: another page would need a preflight for that header, and none allows it.
+      // The origin differs from `Host`, but a proxy may have replaced `Host`, so the page may still be the node's own
+      // console. The browser confirms that with `Sec-Fetch-Site`, but only over HTTPS and on loopback. Elsewhere the
+      // header `Kvorum-Path` proves it: a page of another origin needs a preflight to send that header, and no
+      // preflight allows it.
       const page = URL.parse(origin);
       if (page !== null && (site !== undefined || headers["kvorum-path"] !== undefined)) {
-        // The page's name takes the place of `Host` against DNS rebinding, which does not work over HTTPS.
+        // To prevent DNS rebinding, the page's host name is checked as `Host` would be. An HTTPS page needs no check,
+        // because the attack does not work over HTTPS.
         return page.protocol === "https:" || this.#isKnown(page.host) ? undefined : unknownHost(page.host);
       }
     }
@@ -90,7 +105,7 @@ export class Origins {
   }
 
   /**
-   * Headers that allow a page of another origin to read the answer; undefined if the request does not come from an
+   * Headers that allow a page of another origin to read the response; undefined if the request does not come from an
    * allowed one.
    */
   answerHeadersFor(origin: string | undefined, cors: CorsRules): OutgoingHttpHeaders | undefined {
@@ -104,7 +119,7 @@ export class Origins {
 
   /**
    * Before some requests a browser asks whether the page may send them (a "preflight" with OPTIONS). Returns the
-   * headers of the answer; undefined for all other requests.
+   * headers of the response; undefined for all other requests.
    */
   preflightHeadersFor(
     method: string | undefined,
@@ -150,8 +165,8 @@ export class Origins {
 }
 
 /**
- * Tracing, caches and frameworks add headers of their own, so an allowed page may send all that it asks for. The
- * exception is `Kvorum-Path`, which marks the node's own pages.
+ * The headers that a CORS preflight asks for, and that are granted. Tracing, caches and frameworks add headers of their
+ * own, so an allowed page may send any. The exception is `Kvorum-Path`, by which the node recognizes its own pages.
  */
 function furtherHeaders({ "access-control-request-headers": asked = "" }: IncomingHttpHeaders): string[] {
   const names = asked.split(",").map((name) => name.trim().toLowerCase());

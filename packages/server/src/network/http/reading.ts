@@ -1,32 +1,38 @@
 /**
- * Limits the memory of requests that read many values, from their first read until their answer is handed to the
+ * Limits the memory of requests that read many values, from their first read until their response is handed to the
  * connection, whose budget counts it from then on (I489).
  *
- * The size of a value is known only when it has arrived. So a request reserves what the last values from the same source
- * suggest, waits its turn if that is much, and asks for no more at once than its answer can use.
+ * The size of a value is known only when it has arrived. So a request estimates its need from the last values of the
+ * same source, such as a bucket, and reserves that much, waiting if necessary. It then runs no more reads at once than
+ * its response has room for.
  */
 import { Reservation, Room, type Applicant } from "./room.js";
 
 export interface ReadPlan {
-  /** Names reads that probably find values of one size, such as those of one bucket. */
+  /**
+   * A name, such as a bucket's, for reads that probably find values of similar size. Size estimates are kept under it.
+   */
   readonly source: string;
   /** How many reads the request makes at most. */
   readonly count: number;
-  /** What one read is expected to bring while its source is unknown. */
+  /** The assumed size of one read's result, while there is no estimate for `source` yet. */
   readonly eachBytesMax: number;
-  /** The answer is full at this size. */
+  /** The response is full at this size, and no further read begins. */
   readonly answerBytesMax: number;
-  /** The request waits for room during the first half of the time until then. */
+  /** The request's deadline, on the monotonic clock. It waits for memory for at most half of the time until then. */
   readonly deadlineAtMs: number;
 }
 
-/** `go` must be followed by {@link RequestReads.got} or {@link RequestReads.failed}. */
+/**
+ * Whether the next read may begin. `go`: it may, and must end with {@link RequestReads.got} or {@link
+ * RequestReads.failed}. `full`: the response has reached its size limit. `no-room`: the node has no memory for it.
+ */
 export type Turn = "go" | "full" | "no-room";
 
 const SOURCES_MAX = 1_024;
 
 export class ReadRoom extends Room {
-  /** The mean size of what the last request has read from each source. */
+  /** By source, the mean size in bytes of the values that the last request has read from it. */
   readonly sizes = new Map<string, number>();
 
   learn(source: string, bytes: number): void {
@@ -35,11 +41,11 @@ export class ReadRoom extends Room {
   }
 }
 
-/** The reads of one request. */
+/** Paces the reads of one request, so that their results fit into the memory that it has reserved. */
 export class RequestReads implements Applicant {
   #state: "new" | "waiting" | "reading" | "over" = "new";
   readonly #reservation: Reservation;
-  /** Reads that have not begun, in order. */
+  /** The callbacks of the reads that wait for permission to begin, in order. */
   readonly #turns: ((turn: Turn) => void)[] = [];
   #running = 0;
   #ended = 0;
@@ -48,7 +54,7 @@ export class RequestReads implements Applicant {
   #keptBytes = 0;
   #answerBytes = 0;
 
-  /** `isAwaited`: whether the client is still there. */
+  /** `isAwaited` returns whether the client is still waiting for the response. */
   constructor(
     private readonly room: ReadRoom,
     private readonly plan: ReadPlan,
@@ -68,8 +74,8 @@ export class RequestReads implements Applicant {
   }
 
   /**
-   * A read has brought `bytes`, of which the request keeps `keptBytes`; they fill its answer by `answerBytes`.
-   * Returns false if there is no room for them. The request must then drop them.
+   * Reports that a read has returned `bytes`. The request keeps `keptBytes` of them in memory, and they add
+   * `answerBytes` to its response. Returns false if there is no memory for them, and the request must then drop them.
    */
   got(bytes: number, keptBytes = bytes, answerBytes = keptBytes): boolean {
     this.#arrivedBytes += bytes;
@@ -83,7 +89,7 @@ export class RequestReads implements Applicant {
     return fits;
   }
 
-  /** A read has ended without a value. */
+  /** Reports that a read has ended without a value to keep, so that the next one can begin. */
   failed(): void {
     this.#running--;
     this.#ended++;
@@ -91,7 +97,10 @@ export class RequestReads implements Applicant {
     this.#goOn();
   }
 
-  /** For a request that makes one call, and keeps all of its result. Undefined if there is no room for it. */
+  /**
+   * Runs `call` as the request's only read, and counts its whole result as kept. Returns undefined, without calling it,
+   * if there is no memory for the read.
+   */
   async once<T>(call: () => Promise<T>, bytesOf: (result: T) => number): Promise<T | undefined> {
     if ((await this.turn()) !== "go") return undefined;
     const result = await call();
@@ -99,7 +108,7 @@ export class RequestReads implements Applicant {
     return result;
   }
 
-  /** The request is answered. */
+  /** Releases the request's memory, once it has its response. Reads that still wait will not begin. */
   end(): void {
     this.#state = "over";
     this.#reservation.release();
@@ -116,7 +125,7 @@ export class RequestReads implements Applicant {
     const { count, answerBytesMax } = this.plan;
     if (this.#state === "over") return this.#keptBytes;
     const eachBytes = this.#eachBytes();
-    // The value that fills the answer may exceed it.
+    // How many more values the response can take. It is rounded up, because the last value may exceed the size limit.
     const useful = Math.ceil(Math.max(0, answerBytesMax - this.#answerBytes) / Math.max(1, eachBytes));
     return this.#keptBytes + Math.ceil(Math.min(count - this.#ended, useful) * eachBytes);
   }

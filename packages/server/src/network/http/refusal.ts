@@ -1,4 +1,4 @@
-/** What the HTTP server itself refuses, for any API. Each API puts it into its own format of errors. */
+/** The errors of the HTTP server itself, which can occur in any API. Each API sends them in its own error format. */
 import type { OutgoingHttpHeaders } from "node:http";
 import type { Effect } from "@kvorum/core";
 
@@ -23,7 +23,7 @@ export interface Answer {
   readonly body: Uint8Array;
 }
 
-/** Ends a request of which nothing was carried out. */
+/** Thrown to reject a request of which nothing was executed. */
 export class Refusal extends Error {
   override readonly name = "Refusal";
   readonly problem: HttpProblem;

@@ -1,29 +1,38 @@
 /**
- * Begins and answers requests for keys in groups. The typed client sends many requests in one packet, but over HTTP each
- * has a connection of its own and arrives alone. In a group, requests share their messages to other members, and
- * their code stays in the processor's caches.
+ * Begins requests for single keys in groups, and sends their responses in groups. The typed client sends many requests
+ * in one packet, but over HTTP each has a connection of its own and arrives alone. In a group, requests share their
+ * messages to other members, and their code stays in the CPU's caches.
  *
- * Usually a group is what arrives in one turn of the event loop. A busy node with many open requests waits for half of
- * their usual number, so that it gathers one half while the other one runs.
+ * Usually a group is what arrives in one turn of the event loop. A busy node waits until a group has half of the number
+ * of requests that are usually in flight, so that it collects one half while the other half runs.
  */
 import { watchUtilization } from "../../base/utilization.js";
 
 type GroupedWork = () => void;
 
-/** Waiting for a smaller group saves too little, and a larger one saves no more. */
+/**
+ * The range of group sizes, in requests, for which the node waits. A smaller group saves too little to be worth a wait,
+ * and a larger one saves no more.
+ */
 const SIZE_MIN = 4;
 const SIZE_MAX = 16;
 const WAIT_MS_MAX = 8;
-/** The utilization above which a process counts as busy. */
+/** The utilization of the event loop, from 0 to 1, above which the process counts as busy. */
 const BUSY_FROM = 0.25;
-/** The expected size shrinks by this factor with each group, so that the waiting ends when clients leave. */
+/**
+ * The expected group size shrinks by this factor with each group, so that the node stops waiting for large groups when
+ * the load drops.
+ */
 const DECAY = 0.9;
 
 export class RequestGroups {
   readonly #waiting: GroupedWork[] = [];
   readonly #answers: GroupedWork[] = [];
   #expectedSize = 0;
-  /** The number of requests for keys that the node is carrying out. Slow uploads do not count: their clients send no further request soon. */
+  /**
+   * The number of requests for keys that the node is executing, from which the next group's size is estimated. Requests
+   * whose bodies are still arriving do not count, because their clients will send no further request soon.
+   */
   running = 0;
   /** Set while the next group waits for further requests. */
   #timer: NodeJS.Timeout | undefined;
@@ -45,7 +54,9 @@ export class RequestGroups {
     }
   }
 
-  /** Runs `step` at the end of this turn, with the other answers. */
+  /**
+   * Runs `step`, which sends a response, at the end of this turn of the event loop, together with the other responses.
+   */
   answer(step: GroupedWork): void {
     if (this.#answers.push(step) === 1) setImmediate(this.answerAll);
   }
@@ -56,7 +67,7 @@ export class RequestGroups {
     this.#timer = undefined;
     this.#expectedSize *= DECAY;
     for (const step of this.#waiting.splice(0)) step();
-    // Answers that needed no other member leave in this turn.
+    // Requests that needed no other member have their responses already. These are sent now, and not a turn later.
     this.answerAll();
   };
 

@@ -1,27 +1,44 @@
-/** Memory that large requests share. Those for which it has no space wait in the order of their arrival (I489, I490). */
+/**
+ * A memory budget that large requests share. Each reserves a part of it, and those that do not fit wait in the order of
+ * their arrival (I489, I490).
+ */
 import type { Clock } from "@kvorum/core";
 
 /** A request that holds no more than this neither waits nor is refused, so that large requests don't hold up small ones. */
 const SMALL_BYTES = 256 * 1024;
-/** A request that takes longer probably waits for a member that is down. It must not keep other requests out. */
+/**
+ * How long a request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it
+ * shrinks to what is in use. So slow a request is probably waiting for a member that is down, and must not keep other
+ * requests out.
+ */
 const RESERVED_MS = 2_000;
 
 export class Room {
-  /** What all requests hold or have reserved. */
+  /** The bytes that all requests together hold or have reserved. */
   bytes = 0;
   readonly waiting = new Set<Reservation>();
-  /** The requests that are not small. The first may exceed the limit, so that one of them always ends. */
+  /**
+   * The reservations above `SMALL_BYTES`, oldest first. The oldest may exceed the limit, so that one large request can
+   * always finish.
+   */
   readonly large = new Set<Reservation>();
   #isAdmitting = false;
 
   constructor(
     readonly bytesMax: number,
     readonly clock: Clock,
-    /** Whether requests wait for this node's processor. Letting more in would then only fill the heap. */
+    /**
+     * Whether admitted requests are waiting for this node's CPU. Their reservations then do not lapse, because
+     * admitting more requests would only fill the heap.
+     */
     readonly isWorking = (): boolean => false,
   ) {}
 
-  /** In a later turn: reads of the node's own disk may end at once, and no answer would leave until all were collected. */
+  /**
+   * Admits waiting requests, in order, as far as they fit. That happens in a later turn of the event loop: reads from
+   * this node's own store may finish synchronously, so otherwise all waiting requests would collect their results
+   * before any response was sent.
+   */
   admit(): void {
     if (this.#isAdmitting || this.waiting.size === 0) return;
     this.#isAdmitting = true;
@@ -33,20 +50,26 @@ export class Room {
 }
 
 export interface Applicant {
-  /** What the request expects to need. It may change while the request waits. */
+  /** How much memory the request expects to need. The number may change while the request waits. */
   wantedBytes(): number;
-  /** Called once, unless the reservation is released first. */
+  /**
+   * Tells the request that it has its memory, or that its wait has timed out. Called once, unless the reservation is
+   * released first.
+   */
   decided(isAdmitted: boolean): void;
 }
 
 /** One request's part of a {@link Room}. */
 export class Reservation {
   #bytes = 0;
-  /** The part of it that is in use, and so does not lapse. */
+  /** The part of the reservation that holds data, and so stays when the rest lapses (see `RESERVED_MS`). */
   #keptBytes = 0;
   #hasLapsed = false;
   #isReleased = false;
-  /** Of the timer that ends its wait, and later of the one that lets it lapse. */
+  /**
+   * Cancels the current timer: first the one that limits the wait for memory, and later the one that lets the
+   * reservation lapse.
+   */
   #cancel: (() => void) | undefined;
 
   constructor(
@@ -54,7 +77,10 @@ export class Reservation {
     private readonly applicant: Applicant,
   ) {}
 
-  /** The decision may come before this returns. */
+  /**
+   * Asks for the memory, and waits at most `waitMs` for it. The applicant's `decided` may be called before this
+   * returns.
+   */
   apply(waitMs: number): void {
     const { room, applicant } = this;
     if ((room.waiting.size === 0 || applicant.wantedBytes() <= SMALL_BYTES) && this.enter()) return;
@@ -65,7 +91,7 @@ export class Reservation {
     });
   }
 
-  /** For {@link Room} alone. Returns false if the request has to wait. */
+  /** Tries to admit the request now, and returns false if it has to wait. Only this file may call it. */
   enter(): boolean {
     const { room, applicant } = this;
     const bytes = applicant.wantedBytes();
@@ -78,14 +104,18 @@ export class Reservation {
     return true;
   }
 
-  /** Whether the request may keep so many bytes in all. */
+  /** Whether the request may hold `bytes` of memory in total. The oldest large request always may. */
   fits(bytes: number): boolean {
     const { room } = this;
     if (bytes <= Math.max(SMALL_BYTES, this.#bytes) || room.bytes - this.#bytes + bytes <= room.bytesMax) return true;
     return (room.large.values().next().value ?? this) === this;
   }
 
-  /** The reservation grows beyond `keptBytes` only where there is space, because the request may fill it unchecked. */
+  /**
+   * Records that the request now holds `keptBytes` of data, and resizes the reservation to what it still expects to
+   * need. Beyond `keptBytes`, the reservation grows only into free memory, because {@link fits} lets the request fill
+   * it without a further check.
+   */
   keep(keptBytes: number): void {
     const { room, applicant } = this;
     const freeBytes = Math.max(0, room.bytesMax - room.bytes);

@@ -29,9 +29,12 @@ export interface HttpServerOptions {
   readonly memoryGauge?: MemoryGauge;
   /** Writes a line to the log for each request. */
   readonly logsRequests?: boolean;
-  /** While this says so, large bodies keep their turns. */
+  /**
+   * Whether requests are waiting for the CPU. While they are, large bodies keep the memory reserved for them (see
+   * {@link Room}).
+   */
   readonly isWorking?: () => boolean;
-  /** Puts TLS before a listener; undefined for HTTP without it. */
+  /** Adds TLS to a listener; undefined for plain HTTP. */
   readonly secure?: ((server: Server) => void) | undefined;
   /**
    * Which host names and web pages are allowed. By default only the node's own web pages, and clients that address it
@@ -40,15 +43,19 @@ export interface HttpServerOptions {
   readonly origins?: OriginOptions;
 }
 
-/** A protocol on top of HTTP. */
+/** An API that is served on a port of the HTTP server, such as the REST API or the DynamoDB API. */
 export interface HttpApi {
-  /** Answers through an `HttpExchange`, which waits for the request's turn on its connection. */
+  /**
+   * Handles one request. It must use an `HttpExchange`, which waits for the earlier requests of the same connection.
+   */
   serve(request: IncomingMessage, response: ServerResponse): void;
-  /** The answer to bytes that did not become a request. */
+  /** Builds the error response for bytes that could not be parsed as a request, or that did not arrive in time. */
   answerTo(problem: HttpProblem): Answer;
 }
 
-/** How long the errors of the requests that a stopping node has given up may take to leave. */
+/**
+ * How long a stopping node waits for its last error responses to be sent: those to the requests that it has given up.
+ */
 const LAST_ANSWERS_MS = 100;
 
 export class HttpServer {
@@ -82,7 +89,9 @@ export class HttpServer {
     this.#secure = options.secure;
   }
 
-  /** The bytes that it holds of each share of memory. Bodies count with their connections. */
+  /**
+   * The bytes that the server uses of each share of the node's memory budget. Request bodies count under `connections`.
+   */
   memoryUse(): Record<"connections" | "reads", number> {
     return { connections: this.context.connections.bytes, reads: this.context.reads.bytes };
   }
@@ -97,8 +106,8 @@ export class HttpServer {
     server.headersTimeout = limits.httpHeadTimeoutMs;
     server.requestTimeout = limits.httpReceiveTimeoutMs;
     server.keepAliveTimeout = limits.httpIdleTimeoutMs;
-    // Some clients ask before they send a body (`Expect: 100-continue`). Node would agree immediately. This way the
-    // request is checked first, and body.ts agrees.
+    // Some clients ask before they send a body (`Expect: 100-continue`). Node.js would agree immediately. With these
+    // listeners the request is checked first, and body.ts agrees only when the body is needed.
     for (const event of ["request", "checkContinue", "checkExpectation"])
       server.on(event, (request: IncomingMessage, response: ServerResponse) => api.serve(request, response));
     server.on("upgrade", (request, socket, head) => {
@@ -107,7 +116,8 @@ export class HttpServer {
     });
     server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, api, limits));
     connections.watch(server);
-    // A client may close its side right after its request. Node discards the request then, so it must begin first.
+    // A client may half-close the connection right after its request. Node.js then discards the request, so one that
+    // still waits in a group or in the queue must begin before Node.js handles the event.
     server.on("connection", (socket) =>
       socket.prependListener("end", () => {
         groups.beginAll();
@@ -124,14 +134,18 @@ export class HttpServer {
   }
 
   /**
-   * Announces that the node will stop soon: it is not ready any more, but still answers. Resolves when no client has sent
-   * a request for `quietMs`, or after a multiple of that time. `takenBack` undoes the announcement.
+   * Announces that the node will stop soon: its readiness check fails, but it still serves requests. Resolves when no
+   * client has sent a request for `quietMs`, or after a multiple of that time. Aborting `takenBack` undoes the
+   * announcement.
    */
   leave(quietMs: number, takenBack?: AbortSignal): Promise<void> {
     return this.context.connections.leave(quietMs, takenBack);
   }
 
-  /** Refuses new requests, waits for running ones, then closes all connections. `last` closes those that outlive the server. */
+  /**
+   * Rejects new requests, waits for running ones, and then closes all connections. The callback `last` must close the
+   * WebSockets that are marked with `outlivesServer`.
+   */
   async close(last?: () => Promise<void>): Promise<void> {
     const { limits, connections, groups } = this.context;
     groups.beginAll();
@@ -140,7 +154,8 @@ export class HttpServer {
     await connections.drain(LAST_ANSWERS_MS);
     const closing = this.#listeners.splice(0).map((server) => {
       const closed = new Promise((resolve) => server.close(resolve));
-      // Answers that have not left by now are cut off: a client could keep one open forever.
+      // Responses that have not been sent by now are cut off, because a client that does not read could delay the stop
+      // forever.
       server.closeAllConnections();
       return closed;
     });

@@ -6,8 +6,9 @@ import type { ServerOptions, WebSocket } from "ws";
 const upgraded = new WeakSet<IncomingMessage>();
 
 /**
- * Whether to accept a request's offer of an upgrade, after which the server parses no further request. curl and Java
- * offer h2c with ordinary requests, which have bodies and successors.
+ * Whether to accept a request's `Upgrade` header, after which the server parses nothing more on that connection. Only
+ * WebSockets are accepted: curl and Java offer an upgrade to HTTP/2 (h2c) with ordinary requests, whose bodies and
+ * following requests must still be parsed.
  */
 export function takesUpgrade(request: IncomingMessage): boolean {
   const { method, headers, url = "" } = request;
@@ -17,15 +18,22 @@ export function takesUpgrade(request: IncomingMessage): boolean {
   return isUpgrade(request);
 }
 
-/** Other routes ignore the offer. Their long answers need the parts of Node's server that an upgrade takes away. */
+/**
+ * The routes that accept a WebSocket. Others ignore an `Upgrade` header, because their long responses need the handling
+ * of the socket that Node.js removes in an upgrade.
+ */
 const UPGRADED_PATH = /^\/v1\/(?:link|client)(?:\?|$)/;
 
-/** Whether Node has left the request's socket to its handler. */
+/** Whether the request was accepted as an upgrade, so that Node.js has handed its socket over to the handler. */
 export function isUpgrade(request: IncomingMessage): boolean {
   return upgraded.has(request);
 }
 
-/** Node makes no response for such a request. This one closes the connection. `head`: the bytes behind the request. */
+/**
+ * Creates a response object for an upgrade request, for which Node.js makes none, so that the request can be rejected
+ * like any other. Ending that response closes the connection. `head` holds the bytes that were read after the request's
+ * headers.
+ */
 export function responseToUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse | undefined {
   socket.on("error", () => socket.destroy());
   if (head.length > 0) socket.unshift(head);
@@ -34,13 +42,14 @@ export function responseToUpgrade(request: IncomingMessage, socket: Socket, head
   try {
     response.assignSocket(socket);
   } catch {
-    // The client has not waited for its previous answer, which Node can't finish any more.
+    // The client has sent the upgrade before its previous response was complete, and Node.js can no longer finish that
+    // response.
     return void socket.destroy();
   }
   return response.once("finish", () => socket.destroySoon());
 }
 
-/** What keeps a request for the WebSocket at `path` from being one. */
+/** Why this request cannot open the WebSocket at `path`; undefined if it can. */
 export function upgradeProblem(request: IncomingMessage, path: string): string | undefined {
   if (request.url?.includes("?") === true) return `${path} takes no parameters`;
   if (isUpgrade(request)) return undefined;
@@ -54,10 +63,16 @@ export function offers({ headers }: IncomingMessage, protocol: string): boolean 
   return headers["sec-websocket-protocol"]?.split(",").some((each) => each.trim() === protocol) === true;
 }
 
-/** Answers the request on its socket. Returns what is wrong with its headers, if it has written nothing for that reason. */
+/**
+ * Completes the WebSocket handshake on the request's socket, and passes the result to `take`. If the request's headers
+ * are invalid, it writes nothing and returns the error message.
+ */
 export type Acceptor<T> = (request: IncomingMessage, take: T) => string | undefined;
 
-/** `ws` is loaded only now, since many nodes never need it. */
+/**
+ * Returns an acceptor for WebSockets of one subprotocol. The package `ws` is loaded only here, since many nodes never
+ * need it.
+ */
 export async function webSocketAcceptor(
   protocol: string,
   limits: ServerOptions,

@@ -1,9 +1,15 @@
-/** The ports of the two APIs lie next to each other. A client that asks at the wrong one is told so, in a form that it shows. */
+/**
+ * The error for a client that calls the REST API on the DynamoDB API's port, or the reverse. The two ports are
+ * adjacent, and so easy to confuse.
+ */
 import type { HttpExchange } from "./exchange.js";
 
 const STATUS = 421;
 
-/** A problem of the HTTP API, which also has the two members from which an AWS SDK makes its error. */
+/**
+ * Responds with a body that both kinds of client can show: a problem document of the REST API, with the two fields from
+ * which an AWS SDK builds its error (`__type` and `message`).
+ */
 export function refuseWrongPort(exchange: HttpExchange, detail: string): void {
   const problem = { type: "urn:kvorum:wrong-port", title: "This is another API's port", status: STATUS, detail };
   const body = JSON.stringify({ ...problem, effect: "none", __type: "UnknownOperationException", message: detail });

@@ -1,4 +1,7 @@
-/** One WebSocket to another site, at either end. It bounds what the other end can make this node hold (I653). */
+/**
+ * A *line* is one WebSocket of a link to another site, at either end. It limits how much memory the other end can make
+ * this node hold (I653).
+ */
 import type { Duplex } from "node:stream";
 import { limits, linkLimits, type Clock, type Faults, type LinkListener, type LinkSocket } from "@kvorum/core";
 import type { WebSocket } from "ws";
@@ -7,39 +10,58 @@ import { offline, refused, type Ending } from "./reasons.js";
 export interface LineContext {
   readonly clock: Clock;
   readonly faults: Pick<Faults, "report">;
-  /** All lines of the node, also those that are closing, and the sum of what waits in them. */
+  /**
+   * All WebSockets of this node's links, including those that are closing. `unsentBytes` is the memory of all their
+   * unsent frames.
+   */
   readonly lines: Set<Line>;
   unsentBytes: number;
 }
 
-/** For `ws`. A proxy may cut a frame into fragments, but each of them keeps a buffer of the socket alive. */
+/**
+ * The options for the package `ws`. A proxy may split a frame into fragments. Each fragment keeps one of the socket's
+ * buffers in memory, so their number is limited.
+ */
 export const SOCKET_OPTIONS = {
-  // It bounds a frame before and after inflating, and random bytes grow a little by deflating.
+  // This limit applies to a frame both compressed and inflated. The margin is for random bytes, which grow a little
+  // when they are compressed.
   maxPayload: linkLimits.frameBytesMax + 1_024,
   maxFragments: 128,
   maxBufferedChunks: 1_024,
-  // Each frame is compressed alone, so its size tells nothing about earlier ones. zlib then takes under 250 kB for a link (I1065).
+  // Each frame is compressed on its own, so that its size reveals nothing about earlier frames (I1065). With these
+  // settings, zlib needs under 250 kB of memory for a link.
   perMessageDeflate: {
     serverNoContextTakeover: true,
     clientNoContextTakeover: true,
     serverMaxWindowBits: 13,
     zlibDeflateOptions: { level: 3, memLevel: 6 },
     threshold: 128,
-    // Files need the other threads of the pool.
+    // zlib runs in the thread pool of Node.js, whose other threads must stay free for file I/O.
     concurrencyLimit: 2,
   },
 } as const;
 
-/** The caller copies each frame to mask it, so `ws` gets only a few at a time. */
+/**
+ * How many bytes are handed to `ws` at a time. On the calling site it copies each frame to mask it, so handing over the
+ * whole queue would double its memory.
+ */
 const WRITING_BYTES_MAX = 4 * linkLimits.frameBytesMax;
-/** What a waiting frame takes beside its content. */
+/** The bytes of memory that a queued frame is assumed to use in addition to its content. */
 const FRAME_BYTES = 512;
-/** A correct site reads a batch before it answers it. So its window waits at most, and one message of any size. */
+/**
+ * How many unsent bytes one WebSocket may hold in addition to its largest message, before it is closed. A correct site
+ * reads a batch before it responds to it. So no more than its window of unconfirmed bytes is ever queued, plus one
+ * message, which may have any size.
+ */
 const BESIDE_LARGEST_BYTES_MAX = 4 * linkLimits.windowBytesMax;
 const ALL_LINES_BYTES_MAX = 2 * limits.stateBytesMax + 2 * BESIDE_LARGEST_BYTES_MAX;
-/** Sites send no pings, but a proxy may. */
+/** How many WebSocket pings and pongs are tolerated in each period. Kvorum sends none, but a proxy may. */
 const PINGS = { max: 32, perMs: 10_000 };
-/** Long, because the system takes more only when a slow line has carried megabytes of its buffer. Heartbeats cause the check. */
+/**
+ * A WebSocket that could write nothing for this long is closed. The time is long because, on a slow network, the kernel
+ * accepts more bytes only after it has sent megabytes from its buffer. The check needs no timer: it runs after each
+ * send, and heartbeats are sent regularly.
+ */
 const STALLED_MS = 5 * linkLimits.batchMs;
 const CLOSING_MS = 2_000;
 
@@ -54,7 +76,11 @@ export class Line implements LinkSocket {
   #cancelDeadline: (() => void) | undefined;
   #unsentBytes = 0;
   #writingBytes = 0;
-  /** The frames of a message come in one turn. These are the bytes of this turn, and of the largest since nothing waited. */
+  /**
+   * All frames of one message are queued in the same turn of the event loop, so a turn's bytes stand for the size of a
+   * message. `#turnBytes` counts those of this turn, and `#largestBytes` is the most of any turn since the queue was
+   * last empty.
+   */
   #turnBytes = 0;
   #largestBytes = 0;
   #movedAtMs = 0;
@@ -76,7 +102,10 @@ export class Line implements LinkSocket {
     });
   }
 
-  /** `explain` is for errors before the socket is open. */
+  /**
+   * Connects this line to its WebSocket. `explain` turns an error that occurs before the socket is open into the reason
+   * for the failure.
+   */
   attach(socket: WebSocket, explain = endingOfBreak): void {
     this.#socket = socket;
     socket.on("error", (error) => this.end(this.#state === "opening" ? explain(error) : endingOfBreak(error)));
@@ -91,14 +120,19 @@ export class Line implements LinkSocket {
     else socket.once("open", () => this.#opened());
   }
 
-  /** Each byte is a sign of life, since a frame may take minutes. Call it once `ws` reads this socket, or bytes get lost. */
+  /**
+   * Reports every chunk on the underlying socket `wire` as a sign that the other site is alive, since a whole frame may
+   * take minutes on a slow network. Call this only once `ws` reads that socket: the listener starts the flow of data,
+   * and `ws` would miss bytes.
+   */
   watch(wire: Duplex): void {
     wire.on("data", () => this.#listener?.heard?.());
   }
 
   send(frame: Uint8Array): void {
     if (this.#state === "closing" || this.isEnded) return;
-    // Later, because the listener must not hear of the end during its own call.
+    // The limits are checked after this call has returned. The check may end the line, and the listener must not be
+    // told so in the middle of its own call of `send`.
     if (this.#turnBytes === 0) queueMicrotask(() => this.#endTurn());
     if (this.#unsentBytes === 0) {
       this.#largestBytes = 0;
@@ -119,7 +153,10 @@ export class Line implements LinkSocket {
     this.#write();
   }
 
-  /** Replaces the earlier deadline, which is a step of progress. Opening cancels it. */
+  /**
+   * Ends the line with `ending` after `delayMs`, unless the WebSocket opens first. This replaces the previous deadline.
+   * While connecting, each call follows a completed step, so it also counts as a sign that the other site is alive.
+   */
   endAfter(delayMs: number, ending: Ending): void {
     if (this.isEnded) return;
     this.#listener?.heard?.();
@@ -127,7 +164,7 @@ export class Line implements LinkSocket {
     this.#cancelDeadline = this.#context.clock.after(delayMs, () => this.end(ending));
   }
 
-  /** Drops what waits, and tells the listener. */
+  /** Closes the socket at once, drops the unsent frames, and tells the listener why. */
   end({ reason, isRefused }: Ending): void {
     if (this.isEnded) return;
     const listener = this.#listener;

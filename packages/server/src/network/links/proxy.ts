@@ -1,4 +1,4 @@
-/** The way of links and of requests to S3 through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
+/** Sends links and requests to S3 through the forward proxy that HTTPS_PROXY or HTTP_PROXY names. */
 import type { Agent } from "node:http";
 import { BlockList, isIP } from "node:net";
 import { fail, ok, type Outcome } from "@kvorum/core";
@@ -6,19 +6,28 @@ import { endingOfError, endingOfTunnel, type Ending } from "./reasons.js";
 import { hostOf, isOnLoopback } from "./target.js";
 import { trustFor } from "./trust.js";
 
-/** Node.js gives each address of a name 250 ms, and would never connect over a longer round trip if there are several. */
+/**
+ * If a host name has several IP addresses, Node.js by default gives each only 250 ms to connect, which fails on
+ * networks with a longer round trip. This allows 3 seconds.
+ */
 export const CONNECT_OPTIONS = { autoSelectFamilyAttemptTimeout: 3_000 } as const;
 
-/** One CONNECT. TLS runs inside it, so the proxy sees neither the token nor the data. */
+/**
+ * One tunnel through the proxy, opened with HTTP's CONNECT. TLS runs inside it, so the proxy sees neither the token nor
+ * the data.
+ */
 export class Tunnel {
-  /** Of the proxy's response, once it has come. */
+  /** The HTTP status of the proxy's response to CONNECT, once it has arrived. */
   #status: number | undefined;
 
   private constructor(
     readonly agent: Agent,
-    /** Without user and password, because it is shown. */
+    /** The proxy's URL without user and password, because it appears in error messages. */
     private readonly origin: string,
-    /** The agent alone would go on waiting for a silent proxy. */
+    /**
+     * Aborts the connection to the proxy. Without this, the agent would go on waiting for a proxy that does not
+     * respond.
+     */
     readonly close: () => void,
   ) {
     agent.on("proxyConnect", ({ statusCode }: { readonly statusCode: number }) => (this.#status = statusCode));
@@ -31,14 +40,17 @@ export class Tunnel {
     return new Tunnel(agent, proxy.origin, () => closing.abort());
   }
 
-  /** Why the call has failed at the proxy; undefined if it has reached the other site. */
+  /** Why the connection to `to` has failed at the proxy; undefined if the proxy was not the cause. */
   ending(to: string, error?: Error): Ending | undefined {
     if (this.#status === undefined) return error && endingOfError(`the proxy ${this.origin}`, error);
     return this.#status === 200 ? undefined : endingOfTunnel(to, this.origin, this.#status);
   }
 }
 
-/** The variables mean what they mean to curl. Undefined for a direct call. A failure never quotes the variable, which may hold a password. */
+/**
+ * The proxy for `target`, from HTTPS_PROXY, HTTP_PROXY and NO_PROXY as curl interprets them; undefined for a direct
+ * connection. An error never quotes the variable's value, which may contain a password.
+ */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Outcome<URL | undefined> {
   const valueOf = (name: string): string => (env[name.toLowerCase()] || env[name] || "").trim();
   const variable = target.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
@@ -48,7 +60,8 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Outcome<URL | und
     .split(/[,\s]+/);
   if (given === "" || exceptions.some((exception) => covers(exception, target))) return ok(undefined);
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
-  // Another machine would call its own loopback, and could read a token that travels without TLS.
+  // A loopback target bypasses a proxy on another machine. That proxy would connect to its own loopback, and could read
+  // the token, which may be sent to loopback without TLS.
   if (isOnLoopback(target) && (proxy === null || !isOnLoopback(proxy))) return ok(undefined);
   if (proxy !== null && /^https?:$/.test(proxy.protocol)) return ok(proxy);
   const remedy = `correct it, or add ${target.hostname} to NO_PROXY`;

@@ -1,4 +1,7 @@
-/** Says why a call to another site has failed, and whether waiting may help. */
+/**
+ * Explains why a link's connection to another site has failed, and whether waiting may help (`offline`) or something
+ * must be corrected first (`refused`).
+ */
 import type { IncomingMessage } from "node:http";
 import { datesAdvice } from "@kvorum/client/internal/tls";
 
@@ -7,7 +10,10 @@ export interface Ending {
   readonly isRefused: boolean;
 }
 
-/** Names the protocol in refusals of `GET /v1/link`. Those of proxies and of other paths lack it. */
+/**
+ * The header that Kvorum adds when it rejects `GET /v1/link`. It tells such a response from the errors of proxies and
+ * of other paths, which lack it.
+ */
 export const LINK_HEADER = "Kvorum-Link";
 
 export const offline = (reason: string): Ending => ({ reason, isRefused: false });
@@ -18,7 +24,7 @@ const SHOWN_CHARS = 200;
 
 export function endingOfError(to: string, { code = "", message, syscall }: NodeJS.ErrnoException): Ending {
   if (code === "ECONNREFUSED") return offline(`${to} refuses the connection: nothing listens there`);
-  // A machine without a network finds no names either.
+  // A failed DNS lookup counts as temporary, because it also occurs on a machine whose network is down.
   if (syscall === "getaddrinfo") return offline(`the name of ${to} can't be found in DNS (${code})`);
   if (code === "ECONNRESET" || code === "EPIPE") {
     const advice = to.startsWith("http:") ? "; if it uses TLS, call it with https://" : "";
@@ -35,7 +41,7 @@ export function endingOfError(to: string, { code = "", message, syscall }: NodeJ
   return offline(`${to} can't be reached (${code})`);
 }
 
-/** For an answer that does not open the connection. `body` may be only its beginning. */
+/** Explains an HTTP response that did not open the WebSocket. `body` may be only the beginning of its body. */
 export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: IncomingMessage, body: string): Ending {
   const said = `${to} responds with ${status}`;
   const detail = detailOf(body);
@@ -43,13 +49,13 @@ export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: 
   if (status >= 300 && status < 400)
     return refused(`${said}, and a link follows no redirect; it leads to ${shown(headers.location ?? "no address")}`);
   if (detail === undefined) return refused(`${said}, but not as Kvorum does; check the address, and any proxy there`);
-  // A cluster that asks for tokens answers 401 for a path that it does not know.
+  // A wrong path gives 404, or 401 if the cluster requires tokens. The missing header tells that from a rejected link.
   if ((status === 401 || status === 404) && headers[LINK_HEADER.toLowerCase()] === undefined)
     return refused(`${said}: the address has a wrong path, or a proxy there refuses the link`);
   return refused(`${said}: ${detail}`);
 }
 
-/** For a forward proxy that opens no tunnel. */
+/** Explains why a forward proxy has responded to CONNECT with `status`, and opened no tunnel. */
 export function endingOfTunnel(to: string, proxy: string, status: number): Ending {
   const said = `the proxy ${proxy} responds with ${status}`;
   if (isPassing(status)) return offline(`${said}: it can't reach ${to}`);
@@ -70,7 +76,7 @@ function detailOf(body: string): string | undefined {
   }
 }
 
-/** The other site's words reach terminals and logs. */
+/** Makes text from the other site short and printable, because it ends up in terminals and logs. */
 function shown(text: string): string {
   return text
     .slice(0, SHOWN_CHARS)

@@ -1,4 +1,7 @@
-/** Where a link may call: checks its addresses and certificates, and demands TLS beyond loopback (I652). */
+/**
+ * Checks the addresses and CA certificates with which a link connects to another site, and requires TLS unless that
+ * site is on loopback (I652).
+ */
 import { X509Certificate } from "node:crypto";
 import { fail, ok, quote, type LinkTarget, type Outcome } from "@kvorum/core";
 import { isLoopback } from "../../config/address.js";
@@ -6,11 +9,12 @@ import { isLoopback } from "../../config/address.js";
 export const LINK_PATH = "/v1/link";
 
 /**
- * Gives each address as `http[s]://HOST[:PORT][/PREFIX]`, and only the certificates of `ca`. `isNodeInsecure` does not
- * become a part of the result, so the permission ends when the node runs without `--insecure`.
+ * Validates a link's target, and returns it normalized: each address as `http[s]://HOST[:PORT][/PREFIX]`, and `ca` with
+ * nothing but its certificates. `isNodeInsecure` (the node's `--insecure`) allows plain HTTP but is not copied into the
+ * result, so that permission ends when the node runs without the flag.
  */
 export function checkLinkTarget({ to, token, ca, insecure }: LinkTarget, isNodeInsecure = false): Outcome<LinkTarget> {
-  // Before the text is split or quoted, since these parts may be secret.
+  // This is checked first, because later errors quote the address, and a password or a query may be secret.
   if (/[@?#]/.test(to)) return fail("bad-parameter", "a link's address has no user, password, query or fragment");
   const addresses = new Set<string>();
   for (const given of to.split(",")) {
@@ -34,13 +38,14 @@ export function isOnLoopback(url: URL): boolean {
   return isLoopback({ host: hostOf(url), port: 0 });
 }
 
-/** Without the brackets of an IPv6 address. */
+/** The URL's host name, without the brackets of an IPv6 address. */
 export function hostOf({ hostname }: URL): string {
   return hostname.replace(/^\[|\]$/g, "");
 }
 
 function urlOf(text: string, hasCa: boolean): URL | undefined {
-  // The parser of URLs would guess what these mean, and call a host named "https" or "0.0.28.232".
+  // Rejects typing mistakes that the URL parser would accept with a surprising meaning. For example, it would read
+  // "https" as a host name, and the port "7400" as the address 0.0.28.232.
   if (/[\s\\]|^\/|^\d+$|^(?:http|ws)s?(?![\w.-]|:\/\/[^/])/i.test(text)) return undefined;
   if (!text.includes("://")) {
     const plain = urlOf(`http://${text}`, hasCa);
@@ -50,7 +55,7 @@ function urlOf(text: string, hasCa: boolean): URL | undefined {
   return url !== null && /^https?:$/.test(url.protocol) && url.port !== "0" ? url : undefined;
 }
 
-/** Leaves out what surrounds them, such as a byte order mark and comments. */
+/** Extracts the certificates from a PEM text, without what surrounds them, such as a byte order mark and comments. */
 function certificatesOf(pem: string): Outcome<string> {
   if (pem.includes("PRIVATE KEY"))
     return fail("bad-parameter", "a link's ca contains a private key; give only the other site's CA certificate");

@@ -11,15 +11,21 @@ import { checkLinkTarget, isOnLoopback, LINK_PATH } from "./target.js";
 import { trustFor } from "./trust.js";
 
 export interface LinkTransportOptions extends Pick<LineContext, "clock" | "faults"> {
-  /** The node's `--insecure`. */
+  /** Whether the node runs with `--insecure`, which lets links use plain HTTP beyond loopback. */
   readonly insecure: boolean;
 }
 
-/** For the first connection, and then for each further step: a tunnel, TLS, and the upgrade. */
+/**
+ * Timeouts for opening a link's WebSocket: `first` for the TCP connection, and `step` for each further step (the
+ * proxy's tunnel, TLS, and the upgrade).
+ */
 const OPENING_MS = { first: 10_000, step: linkLimits.silenceMs - 1_000 };
 const REFUSAL_CHARS_MAX = 4_096;
 
-/** Some systems ask DNS for names under `.localhost`, and its answer could lead to another machine. */
+/**
+ * Resolves every loopback name as `localhost`. Some systems ask DNS for names under `.localhost`, and the result could
+ * lead to another machine.
+ */
 const lookUpLoopback: LookupFunction = (_, options, found) => lookup("localhost", options, found);
 
 export class LinkTransport {
@@ -36,7 +42,7 @@ export class LinkTransport {
     links.checkTarget = this.#check;
   }
 
-  /** Never throws: the listener hears of each failure. */
+  /** Opens a WebSocket to another site. Never throws: every failure is reported to the listener. */
   readonly dial: LinkDialer = (target, listener) => {
     const line = new Line(this.#context);
     line.endAfter(OPENING_MS.first, offline(`${target.to} is not responding`));
@@ -58,7 +64,10 @@ export class LinkTransport {
       });
   }
 
-  /** A site that does not answer the goodbye must not keep the process alive. */
+  /**
+   * Ends all WebSockets at once, without their closing handshake, so that a site that does not respond cannot keep the
+   * process alive.
+   */
   close(): void {
     for (const line of this.#context.lines) line.end(offline("a member has stopped"));
   }
@@ -83,7 +92,8 @@ export class LinkTransport {
       agent: tunnel?.agent,
       headers: { Authorization: `Bearer ${token}` },
       followRedirects: false,
-      // A program whose embedded node is idle ends without `close`, also with a link.
+      // The socket is unreferenced, so that a program whose embedded node is idle can exit without calling `close`,
+      // even if the node has a link.
       finishRequest: (request) =>
         void request.once("socket", (wire) => wire.unref().once("connect", step).once("secureConnect", step)).end(),
     });

@@ -1,4 +1,4 @@
-/** Which certificates a calling site accepts (I652). */
+/** Decides which TLS certificates this node accepts when it opens a link's connection to another site (I652). */
 import { checkServerIdentity, createSecureContext, type ConnectionOptions } from "node:tls";
 import { hostOf } from "./target.js";
 
@@ -16,7 +16,8 @@ export function trustFor(url: URL, ca: string | undefined): Trust {
     checkServerIdentity: (_host, certificate) => checkServerIdentity(hostOf(url), certificate),
   };
   if (ca === undefined) return trust;
-  // The option `ca` would replace the default store, and `rootCertificates` lacks those of the system.
+  // The link's CA is added to the default trust store through the native context. The TLS option `ca` would replace
+  // that store, and it cannot be rebuilt from `rootCertificates`, which lacks the system's certificates.
   const secureContext = createSecureContext({ allowPartialTrustChain: true });
   (secureContext.context as NativeContext).addCACert(ca);
   return { ...trust, secureContext };

@@ -1,17 +1,26 @@
-/** The requests of one client's connection on their way through the request queue. They keep their order, and share one place in it. */
+/**
+ * Passes the requests of one client connection through the process's request queue, which limits how many connections
+ * begin work in one turn of the event loop. The requests keep their order, and share one place in that queue.
+ */
 import type { Clock, Envelope, NetworkHandler } from "@kvorum/core";
 import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../../base/request-queue.js";
 import type { TcpSession } from "./tcp-peer.js";
 
-/** Waiting requests count towards no budget of memory. If a client sends more, they go on to the node, which has its own limits. */
+/**
+ * How many requests, and how many bytes, of one connection may wait here. No memory budget counts them, so beyond these
+ * limits they skip the queue and go to the node, which has limits of its own.
+ */
 const HELD_MAX = 64;
 const HELD_BYTES_MAX = 32 * 1024;
 
 export class ClientRequests implements Waiter {
   readonly #held: { readonly envelope: Envelope; readonly sinceMs: number }[] = [];
-  /** The turn in which this connection last had a place. */
+  /**
+   * The last turn of the request queue in which this connection was let through. Its further requests in that turn need
+   * not wait.
+   */
   #turn = -1;
-  /** How many bytes had been read by then. */
+  /** How many bytes had been read from the socket when this connection was last let through. */
   #passedBytes = 0;
 
   constructor(
@@ -42,7 +51,8 @@ export class ClientRequests implements Waiter {
     this.#tookPlace();
     const nowMs = this.clock.monotonicMs();
     try {
-      // One by one, because a request may close the connection, which calls {@link ended}.
+      // The requests are taken off the list one by one, because handling one may close the connection. That calls
+      // {@link ended}, which works on the same list.
       for (let next = this.#held.shift(); next !== undefined; next = this.#held.shift()) {
         const { requestId, deadlineMs, message } = next.envelope;
         const waitedMs = Math.floor(nowMs - next.sinceMs);
@@ -56,7 +66,10 @@ export class ClientRequests implements Waiter {
     }
   }
 
-  /** A client that leaves an overloaded node has given up. */
+  /**
+   * Handles the waiting requests of a connection that has closed. If the node is overloaded they are dropped, because
+   * the client has probably given up on them. Otherwise they still run.
+   */
   ended(): void {
     if (requestQueue.isBehind) this.#held.length = 0;
     this.proceed();

@@ -1,4 +1,4 @@
-/** The answer to HTTP clients that ask at the peer port by mistake: it tells them where HTTP is served. */
+/** The response to HTTP clients that connect to the peer port by mistake. It tells them where HTTP is served. */
 import { STATUS_CODES } from "node:http";
 
 const STATUS = 421;
@@ -14,7 +14,7 @@ export function answerToHttp(first: Uint8Array, http: string): string | undefine
   if (method === undefined) return undefined;
   const detail = `this is the peer port, for members and typed clients; HTTP is on ${http || "the port of --http (7400)"}`;
   const problem = { type: "urn:kvorum:peer-port", title: "This is the peer port", status: STATUS, detail };
-  // An AWS SDK shows only `message`.
+  // The text is repeated as `message`, because an AWS SDK shows only that field.
   const body = `${JSON.stringify({ ...problem, effect: "none", message: detail })}\n`;
   const head =
     `HTTP/1.1 ${STATUS} ${STATUS_CODES[STATUS]}\r\nConnection: close\r\nContent-Type: application/problem+json\r\n` +

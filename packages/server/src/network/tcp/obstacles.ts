@@ -1,4 +1,7 @@
-/** Tells the operator why connections fail before the greeting, in the words of the resolver or of TLS. */
+/**
+ * Tells the operator about *obstacles*: the reasons, such as DNS or TLS errors, for which connections fail before the
+ * two sides have exchanged their greetings.
+ */
 import { isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { datesAdvice, distrustOf, namedIn } from "@kvorum/client/internal";
@@ -7,9 +10,12 @@ import { Turns } from "./turns.js";
 
 const LINES_MAX = 16;
 const ADDRESSES_MAX = 256;
-/** So long a reason counts as the present one. */
+/** For how long a connection's error is still reported as the reason why its address cannot be reached. */
 const FRESH_MS = 30_000;
-/** How connections to a member end that is down or restarts. The failure detector reports that. */
+/**
+ * The errors of connections to a member that is down or restarting. They are not logged here, because the failure
+ * detector reports such members.
+ */
 const ORDINARY = new Set(["ECONNREFUSED", "ECONNRESET", "EPIPE"]);
 
 /** `reason` is OpenSSL's text without its codes and source lines. */
@@ -17,7 +23,7 @@ type SocketError = NodeJS.ErrnoException & { readonly reason?: string };
 
 export class Obstacles {
   readonly #lines: Turns;
-  /** The newest comes last. */
+  /** The last connection error for each address, with the newest last. */
   readonly #reasons = new Map<Address, { readonly why: string; readonly atMs: number }>();
 
   constructor(
@@ -27,14 +33,14 @@ export class Obstacles {
     this.#lines = new Turns(clock, LINES_MAX);
   }
 
-  /** What has lately kept this node from connecting to an address. */
+  /** The most recent connection error, with its address; undefined if there was none lately. */
   get latest(): string | undefined {
     const address = [...this.#reasons.keys()].at(-1) ?? "";
     const why = this.at(address);
     return why && `${address}: ${why}`;
   }
 
-  /** The same for this address. */
+  /** The recent connection error for this address, if there is one. */
   at(address: Address): string | undefined {
     const known = this.#reasons.get(address);
     return known !== undefined && this.clock.monotonicMs() - known.atMs < FRESH_MS ? known.why : undefined;
@@ -46,14 +52,18 @@ export class Obstacles {
     this.#reasons.set(address, { why, atMs: this.clock.monotonicMs() });
   }
 
-  /** Watches a connection that this node opens. `mayBePlain`: it is no fault if the other side speaks no TLS. */
+  /**
+   * Records and logs the errors of a connection that this node opens. With `mayBePlain`, TLS is optional or off, so a
+   * member that breaks off the TLS handshake is not reported.
+   */
   dialled(socket: Socket, address: Address, host: string, mayBePlain: boolean): void {
     let shown: Readonly<Record<string, string>> = {};
     const failed = (why: string): void => {
       this.note(address, why);
       this.#write("cannot connect to a member", { address, why, ...shown });
     };
-    // Node's own listener destroys the socket if it refuses the certificate, which can't be read after that.
+    // This listener must run first: that of Node.js destroys the socket if it rejects the certificate, which cannot be
+    // read after that.
     socket.prependOnceListener("secure", () => (shown = certificateOf(socket as TLSSocket)));
     let isResolved = isIP(host) !== 0;
     const begunMs = this.clock.monotonicMs();
@@ -71,7 +81,10 @@ export class Obstacles {
     });
   }
 
-  /** Call this for each connection that this node accepts, when its handshake is complete. */
+  /**
+   * Logs a warning if TLS has rejected the certificate of an inbound connection. Call this when its handshake is
+   * complete.
+   */
   accepted(socket: TLSSocket): void {
     const why = distrustOf(socket);
     if (why === undefined) return;
@@ -79,9 +92,9 @@ export class Obstacles {
     this.#write("TLS refuses the certificate of a connection", about);
   }
 
-  /** A connection to this node has failed in its handshake. */
+  /** Logs why the TLS handshake of an inbound connection has failed. */
   handshakeFailed(error: SocketError, from: string): void {
-    // Probes of the port, and clients that give up, end without a reason of TLS.
+    // Port probes and clients that give up also end a handshake, but without a TLS error. They are not worth a warning.
     if (error.code?.startsWith("ERR_SSL_") !== true) return;
     const isPlain = error.code === "ERR_SSL_WRONG_VERSION_NUMBER" || error.code === "ERR_SSL_HTTP_REQUEST";
     const why = `${reasonOf(error)}${isPlain ? "; the other side uses no TLS" : ""}`;
@@ -93,7 +106,7 @@ export class Obstacles {
   }
 }
 
-/** Whom the other side's certificate names, and its dates. */
+/** The members or clients that the other side's certificate names, and its period of validity, for the log. */
 function certificateOf(socket: TLSSocket): Record<string, string> {
   const { subjectaltname, valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate() ?? {};
   const { names = [] } = namedIn(subjectaltname) ?? {};

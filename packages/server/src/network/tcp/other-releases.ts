@@ -20,8 +20,8 @@ export class OtherReleases {
   }
 
   /**
-   * Returns the refusal, in the other side's protocol, if one is due. `first` are the first bytes of a connection from
-   * `host`.
+   * If `first`, the first bytes of a connection from `host`, are a greeting in a protocol version that this node does
+   * not support, logs that and returns a `refused` frame in that version. Otherwise returns undefined.
    */
   refusalFor(first: Buffer, host: string): Uint8Array | undefined {
     const header = headerOf(first);

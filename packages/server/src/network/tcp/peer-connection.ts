@@ -10,7 +10,10 @@ export class PeerConnection extends FrameConnection implements Pipe {
     return distrustOf(this.socket);
   }
 
-  /** Further frames wait in the system's buffers. */
+  /**
+   * Stops reading from this socket until the process has accepted the connections that are waiting. Meanwhile further
+   * frames stay in the kernel's buffers.
+   */
   pauseWhileAccepting(): void {
     this.socket.pause?.();
     requestQueue.afterAccepting(() => {

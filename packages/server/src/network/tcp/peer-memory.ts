@@ -5,15 +5,18 @@
 import type { HeldMemory } from "@kvorum/client/internal";
 import { MemoryBudget, type Clock, type MemoryAccount } from "@kvorum/core";
 
-/** The memory of an open connection on which nothing waits. */
+/** The bytes of memory that an open connection uses even while it has no buffered data. */
 const CONNECTION_BYTES = 16 * 1024;
-/** What one address may hold while others need memory. */
+/** The fraction of the limit that the connections from one IP address may hold while others need memory. */
 const ADDRESS_SHARE = 3 / 4;
-/** A frame cannot be refused alone: its connection closes, with all requests on it. So several may exceed a small limit. */
+/**
+ * How many connections with large frames may exceed a small memory limit at once. Several may, because a single frame
+ * cannot be rejected: its connection would have to close, and all requests on it would fail.
+ */
 const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
-  /** How many connections of one address fit, if nothing waits on them. */
+  /** How many connections from one IP address fit into the limit, if they have no buffered data. */
   readonly connectionsMax: number;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;
@@ -34,7 +37,10 @@ export class PeerMemory {
     return this.#budget.cut;
   }
 
-  /** `host`: the other side's IP address. `cut` must close the connection. */
+  /**
+   * Starts counting the memory of a connection from the IP address `host`. `cut` must close that connection, and is
+   * called when others need its memory.
+   */
   open(host: string, cut: () => void): ConnectionMemory {
     const account = this.#budget.open(host, this.#clock.monotonicMs(), cut);
     account.hold(CONNECTION_BYTES);
@@ -47,12 +53,13 @@ export class ConnectionMemory implements HeldMemory {
   readonly #spareBytes: number;
   readonly #clock: Clock;
 
-  /** `spareBytes`: what it must leave to new connections. */
+  /** `spareBytes` is how much of the shared limit this connection must leave free for new connections. */
   constructor(account: MemoryAccount, clock: Clock, spareBytes = 0) {
     this.#spareBytes = spareBytes;
     this.#account = account;
     this.#clock = clock;
-    // While nothing waits for the other side, a request of it may be in progress: then this connection is not closed.
+    // A connection without buffered data may still have a request in progress on this node. So it counts as waiting for
+    // the node, and not as idle, which would allow closing it to free memory.
     account.wait("node", clock.monotonicMs());
   }
 

@@ -113,8 +113,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS }, (socket) =>
       this.#accept(socket),
     );
-    // Some connections above the limit are accepted, to tell the client why it is refused. The system refuses all
-    // further ones.
+    // `maxConnections` below is a little higher than the limit: some connections above the limit are accepted, to tell
+    // the client why it is refused. The system refuses all further ones.
     if (this.#options.tls !== undefined) secureServer(server, this.#options.tls, this.#obstacles);
     server.on("connection", requestQueue.accepted);
     server.maxConnections = this.#limits.peerConnectionsMax + REFUSALS_AT_ONCE;
@@ -137,7 +137,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     });
   }
 
-  /** Serves a connection that another listener has accepted. That listener limits their number and their memory. */
+  /**
+   * Serves the peer protocol on a connection that another listener has accepted, such as a client's WebSocket on the
+   * HTTP port. That listener limits the number and the memory of its connections.
+   */
   adopt(from: Address, open: OpenPipe): TcpSession {
     this.#counts.inbound++;
     const session = this.#open("acceptor", from, this.#inboundOptions, open);
@@ -149,7 +152,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     if (this.#whenClosed !== undefined || this.#options.mayDial?.(to) === false) return "closed";
     const clusterId = this.clusterId();
     const overtakes = envelope.message.kind === "gossip" && this.#peers.get(to)?.isCrowded() === true;
-    // It also takes the usual way, so nothing depends on the second connection. Gossip may arrive twice.
+    // Gossip that overtakes a congested connection is sent on that connection too, so nothing depends on the second
+    // one. It does no harm if gossip arrives twice.
     if (overtakes) this.#sessionTo(this.#gossipPeers, to, clusterId)?.send(clusterId, envelope);
     const session = this.#sessionTo(this.#peers, to, clusterId);
     const result = session?.send(clusterId, envelope) ?? "closed";
@@ -183,7 +187,7 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#obstacles.at(address);
   }
 
-  /** What inbound connections hold, and what waits to be sent to members. */
+  /** The bytes that inbound connections have buffered, plus those that wait to be sent to members. */
   get memoryBytes(): number {
     let bytes = this.#memory.bytes;
     for (const { pipe } of this.#sessions.keys()) if (pipe.memory === undefined) bytes += pipe.queuedBytes;
@@ -202,7 +206,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       this.#whenClosed.push(done);
       return this.#finishClose();
     }
-    // Each client is about to learn which of its requests were read, and expects a response to those.
+    // Queued requests are started first. On closing, each client is told which of its requests this node has read, and
+    // it expects a response to those.
     for (const requests of this.#clients.values()) requests.proceed();
     this.#whenClosed = [done];
     for (const session of this.#sessions.keys()) session.leave();
@@ -265,13 +270,18 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   receive(envelope: Envelope, session: TcpSession): void {
     const requests = this.#clients.get(session);
     if (requests !== undefined) return requests.receive(envelope);
-    // Two other members form a quorum without this one. Their writes alone could keep it too busy to accept connections.
+    // While new connections wait to be accepted, reading of other members' requests pauses. Those members can reach a
+    // quorum without this node, so they do not slow down for it, and their writes alone could keep it too busy to
+    // accept connections.
     if (requestQueue.isCrowded && session.side === "acceptor" && envelope.message.kind !== "gossip")
       session.pipe.pauseWhileAccepting();
     this.#options.handler.receive(envelope, session);
   }
 
-  /** To the node, a certificate that TLS has refused looks like none. */
+  /**
+   * The reason to give for a rejected connection. The node's core cannot tell a certificate that TLS has rejected from
+   * a missing one, so in that case this gives the reason from TLS instead.
+   */
   causeOf(session: TcpSession, refusal: string): string {
     const why = session.handshake.refusal === "unauthorized" ? session.pipe.distrust : undefined;
     return why === undefined ? refusal : `${refusalWords.distrusted} of the connecting side: ${why}`;
@@ -318,7 +328,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     this.#faults.report("message-failed", "a message could not be handled; its connection was closed", { why });
   }
 
-  /** With TLS, a member is who its certificate says. */
+  /**
+   * With TLS, a member's certificate must carry the name that its greeting claims. Returns the reason for rejecting the
+   * connection if it does not.
+   */
   #nameProblem({ role, name }: Hello, certified: Certified | undefined): string | undefined {
     const { tls } = this.#options;
     if (tls === undefined || role !== "member" || (tls.isOptional && certified === undefined)) return undefined;
@@ -331,11 +344,12 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
    * handler would count those as lost too.
    */
   #lose(session: TcpSession): void {
-    // No request waits on a connection for gossip.
+    // The loss of a connection that carries only gossip is not reported, because no request waits for a reply on it.
     this.#gossipPeers.get(session.address)?.leave(session, this.#clock.monotonicMs());
     const isCurrent = this.#peers.get(session.address)?.leave(session, this.#clock.monotonicMs()) === true;
     if (isCurrent && this.#whenClosed === undefined) {
-      // What has broken one connection may have left the other one silent.
+      // The gossip connection is closed too: the fault that broke the main connection may have silently broken that one
+      // as well.
       this.#gossipPeers.get(session.address)?.session?.pipe.destroy("the connection for requests has ended");
       this.#options.handler.lost(session.address, session.mayHaveArrived, session.lastReadThere);
     }
@@ -370,7 +384,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
 
   #accept(socket: Socket): void {
     const from = formatAddress({ host: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 });
-    // Before the session reads the same bytes, and closes the connection because they are no frame.
+    // This listener answers HTTP requests and incompatible releases. It is added first, because the session reads the
+    // same bytes, and closes the connection if they are not a valid frame.
     socket.once("data", (first: Buffer) => {
       const answer = answerToHttp(first, this.#options.httpAddress?.() ?? "");
       if (answer !== undefined) socket.write(answer);

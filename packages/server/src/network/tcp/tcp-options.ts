@@ -21,7 +21,10 @@ export type TransportLimits = Pick<
   | "redialMinMs"
   | "redialMaxMs"
 > & {
-  /** What all inbound connections may hold, and what while large frames exceed that. */
+  /**
+   * `peerBytesMax` limits the memory of all inbound connections together. A few connections with large frames may
+   * exceed it, up to a total of `peerOverdraftBytesMax`.
+   */
   readonly peerBytesMax: number;
   readonly peerOverdraftBytesMax?: number;
 };
@@ -32,7 +35,7 @@ export function transportMemory({ peerBytesMax, peerQueueBytesMax }: MemoryLimit
   return { peerBytesMax, peerQueueBytesMax, replyQueueBytesPause, peerOverdraftBytesMax: ampleMemory.peerBytesMax };
 }
 
-/** The certificates of this node, and of the authority that it trusts. */
+/** The certificates of this node, and of the certificate authority that it trusts. */
 export interface PeerTls extends TlsForServer {
   readonly context: SecureContext;
 }
@@ -43,12 +46,15 @@ export interface TcpNetworkOptions {
   readonly text: TextCodec;
   /** If it returns false, the address counts as unreachable, and no connection is opened. */
   readonly mayDial?: ((address: Address) => boolean) | undefined;
-  /** Called for each new connection, which begins with this greeting. */
+  /** Returns the greeting with which this node begins a connection. It is called for each new one. */
   readonly hello: (to?: Address | Hello) => Hello;
   /** NO_CLUSTER until the node has joined a cluster. When it changes, connections with the old id are replaced. */
   readonly clusterId: () => bigint;
   readonly handler: NetworkHandler;
-  /** Where this node serves HTTP, for clients that ask for it at the peer port. Empty while it does not. */
+  /**
+   * The address at which this node serves HTTP, to tell HTTP clients that connect to the peer port by mistake. Empty
+   * while it serves none.
+   */
   readonly httpAddress?: () => string;
   /** Limits that differ from those of the core. For larger values, `clientFrameBytesMax` must be raised too. */
   readonly limits?: Partial<TransportLimits>;
@@ -72,7 +78,10 @@ export interface TcpStats {
    */
   readonly malformed: number;
   readonly refused: number;
-  /** The memory of incomplete frames and unread replies, and the connections that were closed to free it for others. */
+  /**
+   * `heldBytes` is the memory of incomplete frames and unread replies. `cut` counts the connections that were closed to
+   * free such memory for others.
+   */
   readonly heldBytes: number;
   readonly cut: number;
   /** Connections ended because this node failed to handle a message. */

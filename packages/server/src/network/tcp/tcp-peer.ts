@@ -31,8 +31,8 @@ export class TcpPeer {
   }
 
   /**
-   * Whether the next connection uses TLS. While a cluster turns it on, some members accept only connections with TLS and
-   * others only those without. So after a failure the other kind is tried.
+   * Whether the next connection uses TLS. While a cluster is switching to TLS, some members accept only connections
+   * with TLS and others only those without. So after a failure the other kind is tried.
    */
   get isSecure(): boolean {
     return this.#isSecure;

@@ -1,10 +1,16 @@
-/** Limits how often something is logged or tried for the same cause. */
+/** Rate-limits repeated work, such as a log message, that has the same cause. */
 import type { Clock } from "@kvorum/core";
 
-/** Members and clients that fail connect again every second, or more often. */
+/**
+ * How long the same key stays suppressed. Members and clients that fail reconnect every second or more often, and would
+ * otherwise flood the log.
+ */
 const QUIET_MS = 60_000;
 
-/** Lets each key pass once a minute, and at most `keysMax` of them. */
+/**
+ * A rate limiter: `take` returns true once a minute for each key, and for at most `keysMax` different keys in that
+ * minute.
+ */
 export class Turns {
   readonly #keys = new Set<string>();
   #sinceMs = 0;

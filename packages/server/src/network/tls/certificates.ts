@@ -13,7 +13,7 @@ import { operands } from "@kvorum/core/checks";
 import { ConfigError } from "../../config/config-error.js";
 import { trialHandshake } from "./trial-handshake.js";
 
-/** A member accepts connections and opens them. */
+/** A member's certificate needs both key usages, because a member accepts connections and also opens them. */
 const USAGES = ["serverAuth", "clientAuth"] as const;
 const LOOK_MS = 2_000;
 const DAY_MS = 86_400_000;
@@ -26,7 +26,7 @@ interface Loaded {
   readonly pem: CheckedTls["pem"];
   readonly context: SecureContext;
   readonly own: X509Certificate;
-  /** The certificate of the chain that ends first. */
+  /** The certificate of the chain that expires first. */
   readonly firstToEnd: Link;
 }
 
@@ -34,7 +34,7 @@ export interface CertificatesOptions {
   readonly folder: string;
   /** The member that the certificate must name. */
   readonly name: string;
-  /** Also accept and open connections without TLS, while a cluster turns it on. */
+  /** Also accept and open connections without TLS, while a cluster is switching to TLS node by node. */
   readonly isOptional: boolean;
   readonly clock: Clock;
   readonly log: Log;
@@ -44,7 +44,10 @@ export class Certificates {
   readonly #options: CertificatesOptions;
   #loaded: Loaded;
   #warned: { readonly state: string; readonly atMs: number } | undefined;
-  /** Why the folder's files failed at the last look. It counts at the second one: files are replaced one after the other. */
+  /**
+   * Why the folder's files were rejected when they were last checked. The error is reported only once a second check
+   * confirms it, because the files are replaced one after the other, and may not match for a moment.
+   */
   #failure: { readonly why: string; readonly isConfirmed: boolean } | undefined;
   readonly #listeners: ((options: SecureContextOptions) => void)[] = [];
   #cancelLook: () => void = () => {};
@@ -68,7 +71,7 @@ export class Certificates {
     return this.#options.isOptional;
   }
 
-  /** For connections that this node opens. */
+  /** The TLS context for connections that this node opens. */
   get context(): SecureContext {
     return this.#loaded.context;
   }
@@ -127,7 +130,8 @@ export class Certificates {
     try {
       checkTls({ ...loaded.files, ca: before.files.ca }, USAGES, clock.wallMs());
     } catch {
-      // Only the other members know whether they have the new ca.crt too.
+      // The old ca.crt does not trust the new certificate. That is only a warning, because this node cannot know
+      // whether the other members already have the new ca.crt.
       log(
         "warn",
         "the new certificate is from another certificate authority; members and clients need the new ca.crt",

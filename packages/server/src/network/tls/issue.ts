@@ -1,6 +1,6 @@
 /**
- * Makes certificates for a cluster: one authority, and below it a certificate for each member and client. Keys are on
- * the curve P-256, which every browser knows. `kvorum certs` calls this.
+ * Makes certificates for a cluster: one certificate authority, and below it a certificate for each member and client.
+ * Keys are on the curve P-256, which every browser knows. `kvorum certs` calls this.
  */
 import "reflect-metadata";
 import { randomBytes, webcrypto, X509Certificate } from "node:crypto";
@@ -29,7 +29,7 @@ export interface Issue {
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const DAY_MS = 86_400_000;
-/** Clocks of other machines may be behind. */
+/** How far a certificate's validity is backdated, because the clocks of other machines may be behind. */
 const BEFORE_MS = 3_600_000;
 
 export async function issueAuthority(days: number): Promise<Issue> {
@@ -38,7 +38,8 @@ export async function issueAuthority(days: number): Promise<Issue> {
     ...validity(days),
     keys,
     signingAlgorithm: ALGORITHM,
-    // Two authorities must not have the same name: TLS would take the certificates of one for those of the other.
+    // The name has a random part, because TLS would confuse the certificates of two certificate authorities with the
+    // same name.
     name: `CN=Kvorum ${randomBytes(4).toString("hex")}`,
     extensions: [
       new BasicConstraintsExtension(true, 0, true),
@@ -49,7 +50,10 @@ export async function issueAuthority(days: number): Promise<Issue> {
   return await pemOf(certificate, keys.privateKey);
 }
 
-/** `hosts`: further names and addresses by which browsers and HTTP clients reach a member. */
+/**
+ * Issues a certificate for a member or a client, signed by `authority`. `hosts` are further names and addresses by
+ * which browsers and HTTP clients reach a member.
+ */
 export async function issueFor(
   { role, names }: Certified,
   hosts: readonly string[],

@@ -1,31 +1,34 @@
-/** Puts TLS before a server that does not know of it: the HTTP server, and that of the peer port. */
+/**
+ * Adds TLS to an existing plain server, without that server having to know. It is used for the HTTP server and for the
+ * peer port.
+ */
 import type { Server, Socket } from "node:net";
 import { createServer } from "node:tls";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 
 /** The first byte of every connection with TLS. HTTP and the peer protocol begin with a letter. */
 const TLS_RECORD = 0x16;
-/** A device on a slow line needs several seconds for the certificates alone. */
+/** The timeout is long, because a device on a slow network needs several seconds just to transfer the certificates. */
 const HANDSHAKE_TIMEOUT_MS = 20_000;
-/** So many connections may be in their handshakes. Above it, the oldest is closed. */
+/** How many TLS handshakes may be in progress at once. Above this number, the oldest is closed. */
 const HANDSHAKES_MAX = 1_024;
 
 export interface TlsForServer {
   /** Calls `use` with the current certificates, and again with all later ones. */
   follow(use: (options: SecureContextOptions) => void): void;
-  /** Also serves connections without TLS, while a cluster turns it on. */
+  /** Whether connections without TLS are served too, while a cluster is switching to TLS node by node. */
   readonly isOptional: boolean;
 }
 
-/** Learns how each handshake has ended. */
+/** Is told the result of each inbound TLS handshake, so that failures can be logged. */
 export interface HandshakeWatcher {
   accepted(socket: TLSSocket): void;
   handshakeFailed(error: Error, from: string): void;
 }
 
 /**
- * The listeners that \`server\` has for connections get them when their handshake is complete. A client's certificate is
- * asked for but not needed: \`certifiedBy\` tells whether a socket has a valid one.
+ * Makes the existing `connection` listeners of `server` receive TLS sockets, once their handshake is complete. A client
+ * certificate is requested but not required: `certifiedBy` tells whether a socket has a valid one.
  */
 export function secureServer(server: Server, tls: TlsForServer, watcher: HandshakeWatcher): void {
   const serve = server.listeners("connection") as ((socket: Socket) => void)[];
@@ -57,7 +60,8 @@ export function secureServer(server: Server, tls: TlsForServer, watcher: Handsha
     socket.once("close", () => greeting.delete(name));
     const [oldest] = greeting.values();
     if (greeting.size > HANDSHAKES_MAX) oldest?.destroy();
-    // A client that distrusts the certificate closes its side. Left half open, its handshake would hold up a stop.
+    // Half-open sockets are not allowed during the handshake. A client that distrusts the certificate closes its side,
+    // and the socket would otherwise stay open and delay the node's shutdown.
     allowsHalfOpen = socket.allowHalfOpen;
     socket.allowHalfOpen = false;
     secure.emit("connection", socket);

@@ -1,11 +1,12 @@
 /**
- * Lets TLS itself judge a member's files: the member connects to itself, in memory, as two members would. That finds what
- * the checks of the files do not know, such as weak signatures and the constraints of an authority.
+ * Tests a member's certificate files with a real TLS handshake: the member connects to itself, in memory, as two
+ * members would. That finds problems which the checks of the files miss, such as weak signatures and a certificate
+ * authority's constraints.
  */
 import { duplexPair } from "node:stream";
 import { connect, createServer, type SecureContextOptions } from "node:tls";
 
-/** @throws Error with the reason of TLS */
+/** @throws Error if the handshake fails, with the reason that TLS gives */
 export async function trialHandshake(files: SecureContextOptions): Promise<void> {
   const [near, far] = duplexPair();
   try {
