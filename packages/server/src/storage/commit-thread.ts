@@ -1,27 +1,40 @@
 /**
- * A thread that appends a group of the log and flushes it in one step. The thread pool needs two jobs for that, and the second begins only when the
- * event loop has time for the result of the first.
+ * A thread that does the log's group commit: it appends a group of writes and fsyncs the file in one step. The thread
+ * pool of Node.js needs two jobs for that, and the second begins only when the event loop has time for the result of
+ * the first.
  */
 import { Worker } from "node:worker_threads";
 import { NO_SUCH_PATH, type Pinned } from "./data-folder/pinned.js";
 
-/** Tools and short-lived stores write less often than this, and so they start no thread. */
+/**
+ * The thread is started only after this many commits, so that tools and short-lived stores, which write less, start
+ * none.
+ */
 const START_AFTER_COMMITS = 32;
-/** Larger groups are not copied to the thread: writing them takes much longer than a second job. */
+/**
+ * Larger commits use the thread pool, and are not copied to the thread. Writing them takes much longer than the delay
+ * that the thread would save.
+ */
 export const COMMIT_BYTES_MAX = 1024 * 1024;
 
-/** The numbers that describe a commit, by their place in the shared memory and among the arguments of `commit`. */
+/**
+ * The numbers that describe a commit, with their index in the shared array `fields`. The thread's function `commit`
+ * takes them in the same order.
+ */
 const field = { descriptor: 0, position: 1, length: 2, checksLink: 3 } as const;
 
 /** The thread's first message. Each further one is `null` after a commit, or its {@link CommitFailure}. */
 const READY = "ready";
 
-/** `code`: the error of the append, such as `ENOSPC`. It is missing if the flush has failed, the file was deleted, the folder has moved or the thread has ended. */
+/**
+ * Why a commit has failed. `code` is the error of the append, such as `ENOSPC`. It is missing if the fsync has failed,
+ * the file was deleted, the data directory has moved or the thread has ended.
+ */
 export interface CommitFailure {
   readonly code?: string | undefined;
 }
 
-/** This is text and not a module, because a node may be bundled into one file. */
+/** The thread's source code. It is a string and not a module, because a node may be bundled into one file. */
 const PROGRAM = `
   const { fdatasyncSync, fstatSync, statSync, writeSync } = require("node:fs");
   const { parentPort, workerData: { begun, fields, bytes, folder } } = require("node:worker_threads");
@@ -57,7 +70,10 @@ const PROGRAM = `
   }
 `;
 
-/** The memory that both threads see. `begun` counts the commits. */
+/**
+ * The memory that both threads share. `begun` counts the requested commits, and the commit thread sleeps until it
+ * changes. `fields` and `bytes` describe the current commit.
+ */
 interface Shared {
   readonly begun: Int32Array;
   readonly fields: Float64Array;
@@ -66,12 +82,15 @@ interface Shared {
 
 export class CommitThread {
   #worker: Worker | undefined;
-  /** Set while the thread takes commits. */
+  /** Set once the thread is ready for commits, and until it ends. */
   #shared: Shared | undefined;
   #done: ((failure: CommitFailure | null) => void) | undefined;
   #refused = 0;
 
-  /** Commits fail once `folder` has moved. */
+  /**
+   * `folder` identifies the log's directory. Commits fail once its path leads elsewhere, because a restart would not
+   * find their bytes.
+   */
   constructor(readonly folder?: Pinned) {}
 
   /**
@@ -120,7 +139,8 @@ export class CommitThread {
         fields: new Float64Array(new SharedArrayBuffer(Object.keys(field).length * Float64Array.BYTES_PER_ELEMENT)),
         bytes: new Uint8Array(new SharedArrayBuffer(COMMIT_BYTES_MAX)),
       };
-      // Without the flags and the environment of the program, the thread does not load modules that these name.
+      // The thread gets neither the program's flags nor its environment, so that it does not load the modules which
+      // these tell Node.js to preload.
       this.#worker = new Worker(PROGRAM, {
         eval: true,
         workerData: { ...shared, folder: this.folder },
@@ -139,7 +159,10 @@ export class CommitThread {
     }
   }
 
-  /** It is unknown what has become of a running commit, as after a failed flush. */
+  /**
+   * Handles the thread's unexpected end. A running commit may or may not be on disk, so it is reported like a failed
+   * fsync.
+   */
   readonly #lost = (): void => {
     this.#shared = undefined;
     this.#end({});

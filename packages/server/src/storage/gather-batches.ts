@@ -1,10 +1,11 @@
 /**
- * Decides how long the log waits for further batches before it flushes a group. One flush with its callbacks and
- * answers costs about the same for one batch as for many. So a node with many writes in flight waits a little: each
- * gets back as much time as it waits. With fewer writes, that would only lengthen the median (docs/performance.md).
+ * Decides how long the log waits for further write batches before it flushes them together (group commit). One flush,
+ * with its callbacks and responses, costs about the same for one batch as for many. So a node with many writes in
+ * flight waits a little, and the saved work makes up for the delay. With fewer writes, waiting would only raise the
+ * median latency (docs/performance.md).
  *
- * The wait ends when the group is as large as the last one. By then the writers that were answered have all come back,
- * and the processor would only idle.
+ * The wait ends when the group is as large as the previous one. By then all clients that the previous flush has served
+ * have sent their next write, and the CPU would only be idle.
  */
 import { setImmediate } from "node:timers";
 import { wakeAfter } from "@kvorum/client/internal";
@@ -12,14 +13,23 @@ import type { LogOptions } from "@kvorum/store";
 import { watchUtilization } from "../base/utilization.js";
 
 const GATHER_MS = 3;
-/** The utilization above which a process counts as busy. */
+/** The utilization of the event loop, from 0 to 1, above which the process counts as busy. */
 const BUSY_FROM = 0.25;
-/** The sizes of the last group after which waiting pays. A still larger one has saved all there is to save. */
+/**
+ * The log waits only if the previous group had this many batches. For a smaller group the wait does not pay, and a
+ * larger one already shares its flush among enough writes.
+ */
 const BATCHES = { min: 17, max: 127 };
-/** No group waits to become larger than this. Further writers keep the processor busy during its flush. */
+/**
+ * The wait ends at this many batches, even if the previous group was larger. The remaining writes then keep the CPU
+ * busy during the flush.
+ */
 const BATCHES_ENOUGH = 48;
 
-/** Flushes at the end of this turn of the event loop. A busy process first waits up to 3 ms for enough batches. */
+/**
+ * Returns the log's hooks for group commit. They flush at the end of this turn of the event loop, but a busy process
+ * first waits up to `GATHER_MS` for enough batches.
+ */
 export function gatherBatches(utilization = watchUtilization()): Required<Pick<LogOptions, "defer" | "onBatch">> {
   let gathered = 0;
   let enough = 0;

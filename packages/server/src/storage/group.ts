@@ -5,13 +5,13 @@ export const PAGE_BYTES = 4096;
 
 export interface KeyedWrite {
   readonly key: Buffer;
-  /** Undefined removes the key. */
+  /** The new value, or undefined to remove the key. */
   readonly value: Uint8Array | undefined;
 }
 
 /**
- * All batches since the last transaction began. Only the last write to each key is committed, so a key that changes
- * often is written once a transaction.
+ * The writes of all batches since the last transaction began. Only the last write to each key is committed, so a key
+ * that changes often is written once in each transaction.
  */
 export class Group {
   readonly #writes = new Map<string, KeyedWrite>();

@@ -5,7 +5,9 @@
 import { createHash } from "node:crypto";
 import { assert, marksOf, type IndexEntry, type RecordKey, type RecordWrite, type StoredRecord } from "@kvorum/core";
 
-/** The first byte of a key says whether it belongs to a record, a fact or the order. */
+/**
+ * The first byte of a key says whether it belongs to a record, to the node's metadata (a fact), or to the sorted index.
+ */
 export const RECORD_SPACE = 1;
 export const META_SPACE = 2;
 export const ORDER_SPACE = 3;
@@ -13,7 +15,10 @@ export const ORDER_SPACE = 3;
 /** The longest key that LMDB accepts with pages of 4,096 bytes. */
 const KEY_BYTES_MAX = 1978;
 const RECORD_PREFIX_BYTES = 11;
-/** A record's key of this length or more is cut to fit, and stored whole in front of the value. */
+/**
+ * A record's key of this length or more does not fit into a key of LMDB. It is truncated there, and stored in full in
+ * front of the value.
+ */
 const LONG_KEY_BYTES = KEY_BYTES_MAX - RECORD_PREFIX_BYTES;
 const SHA256_BYTES = 32;
 
@@ -31,7 +36,10 @@ export function recordKey(record: RecordKey): Buffer {
   return bytes;
 }
 
-/** The lowest possible key at `hash`. It begins a range, or ends one whose last hash is the one before. */
+/**
+ * The lowest possible LMDB key for `hash` in a partition. It serves as the start of a range, or as the exclusive end of
+ * one that stops before this hash.
+ */
 export function recordBound(partition: number, hash: bigint): Buffer {
   const bytes = Buffer.allocUnsafe(RECORD_PREFIX_BYTES);
   writePrefix(bytes, partition, hash);
@@ -42,10 +50,16 @@ export function hashIn(key: Buffer): bigint {
   return key.readBigUInt64BE(3);
 }
 
-/** The bytes before a record's value: digest u64, mark u8, tag u16. */
+/**
+ * The size of the header before a record's value. It holds the *marks* that index scans return: digest u64, mark u8 and
+ * tag u16.
+ */
 const MARKS_BYTES = 11;
 
-/** The stored value, which begins with the marks, and for a long key with its length u16 and its bytes; undefined to remove the record. */
+/**
+ * Encodes a record as a value of LMDB: the header with its marks, then for a long key its length (u16) and its bytes,
+ * and then the record's value. Undefined if the write removes the record.
+ */
 export function recordValue(write: RecordWrite): Buffer | undefined {
   if (write.value === undefined) return undefined;
   const { digest, mark, tag } = marksOf(write);
@@ -79,7 +93,7 @@ export function parseEntry(key: Buffer, stored: Uint8Array): IndexEntry | undefi
   return { hash: hashIn(key), digest: view.getBigUint64(0), mark: view.getUint8(8), tag: view.getUint16(9) };
 }
 
-/** `[2][name as UTF-8]`. */
+/** The LMDB key of a piece of metadata: `[2][name as UTF-8]`. */
 export function metaKey(name: string): Buffer {
   const bytes = Buffer.from(`\u0000${name}`);
   bytes[0] = META_SPACE;

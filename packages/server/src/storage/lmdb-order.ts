@@ -1,11 +1,17 @@
-/** The entries of the order as keys of LMDB. It has no checksums and only short keys, so the value adds both. */
+/**
+ * Stores the entries of the sorted index as keys of LMDB. LMDB has no checksums and allows only short keys, so each
+ * key's value holds a checksum, and the rest of a long entry.
+ */
 import { createHash } from "node:crypto";
 import { compareBytes, contains, type Span } from "@kvorum/core";
 import type { RangeOptions } from "lmdb";
 import type { KeyedWrite } from "./group.js";
 import { after, ORDER_SPACE } from "./lmdb-keys.js";
 
-/** Of a longer entry, the key has this many bytes and a hash, and the value has the rest. */
+/**
+ * How many bytes of an entry fit into its key: its *head*. For a longer entry, the key has the head and a hash of the
+ * whole entry, and the value has the remaining bytes.
+ */
 const HEAD_BYTES = 1900;
 const CHECK_BYTES = 4;
 
@@ -20,12 +26,15 @@ export function entryValue(entry: Uint8Array): Buffer {
   return value;
 }
 
-/** The keys of the span's entries lie between these. */
+/** The range of LMDB keys that contains all entries of the span. */
 export function keysOf({ from, to }: Span): [from: Buffer, end: Buffer] {
   return [headOf(from), to.length > HEAD_BYTES ? after(headOf(to)) : headOf(to)];
 }
 
-/** `uncommitted`: the writes between {@link keysOf}. Undefined if an entry is damaged. */
+/**
+ * The first `limit` entries of the span, from LMDB (`stored`) and from the writes in the span's key range that are not
+ * committed yet (`uncommitted`). Undefined if an entry is damaged.
+ */
 export function firstEntries(
   span: Span,
   limit: number,
@@ -44,7 +53,8 @@ export function firstEntries(
   const range = span.reverse ? { start: end, end: from, reverse: true, inclusiveEnd: true } : { start: from, end };
   for (const found of stored(range)) {
     if (found === "unreadable") return undefined;
-    // Long entries with the same head lie in the order of their hashes, so all of them are needed.
+    // Long entries with the same head are stored in the order of their hashes, and not in their own. So the scan goes
+    // on beyond `limit` until the head changes, and the entries are sorted afterwards.
     const last = entries.length < limit ? undefined : entries.at(-1);
     if (last !== undefined && !headOf(last).equals(found.key.subarray(0, 1 + HEAD_BYTES))) break;
     if (!replaced.has(found.key.toString("latin1")) && !take(found)) return undefined;
@@ -57,7 +67,10 @@ function headOf(entry: Uint8Array): Buffer {
   return Buffer.concat([Uint8Array.of(ORDER_SPACE), entry.subarray(0, HEAD_BYTES)]);
 }
 
-/** FNV-1a. For a few bytes, a call into a library takes longer. */
+/**
+ * An entry's checksum, by FNV-1a. It is computed here, because for so few bytes a call into a library would take
+ * longer.
+ */
 function checkOf(entry: Uint8Array): number {
   return entry.reduce((hash, byte) => Math.imul(hash ^ byte, 0x0100_0193), 0x811c_9dc5 | 0);
 }

@@ -1,6 +1,6 @@
 /**
- * The storage port on LMDB, a B+tree on disk. Writes are collected and committed together, and are answered after the
- * flush (Dynamo §5, local persistence).
+ * The storage port on LMDB, a B+tree on disk. Writes are collected and committed together, and are acknowledged after
+ * the fsync (Dynamo §5, local persistence).
  */
 import { dirname, join, resolve } from "node:path";
 import { setImmediate } from "node:timers";
@@ -50,7 +50,7 @@ type Settle = (error: StorageError | undefined) => void;
 const ABSENT: ReadOutcome = { kind: "absent" };
 const DAMAGED: ReadOutcome = { kind: "damaged" };
 
-/** The package is optional, because it contains native code. */
+/** Loads the package `lmdb` on demand. It is an optional dependency, because it contains native code. */
 export const loadLmdb = (): Promise<typeof import("lmdb")> => import("lmdb");
 
 /**
@@ -66,9 +66,9 @@ export async function openLmdb(options: LmdbOptions): Promise<Storage> {
     noSubdir: false,
     encoding: "binary",
     keyEncoding: "binary",
-    // Makes LMDB answer only after it has flushed the pages and then written the new root.
+    // Makes LMDB report a commit only after it has flushed the pages and then written the new root.
     overlappingSync: false,
-    // We collect writes ourselves.
+    // The library's own batching is off, because `LmdbStorage` collects the writes for each transaction.
     eventTurnBatching: false,
     pageSize: PAGE_BYTES,
   });
@@ -129,7 +129,7 @@ class LmdbStorage implements Storage {
     });
   }
 
-  /** Only the marks before each value are used, but LMDB may read the pages of the value too. */
+  /** Visits only the header of each record (digest, mark and tag), but LMDB may read the pages of its value too. */
   scanIndex(
     partition: number,
     fromHash: bigint,
@@ -288,7 +288,10 @@ class LmdbStorage implements Storage {
       );
   }
 
-  /** If the file was deleted, moved or replaced, LMDB goes on writing into it until the process ends. */
+  /**
+   * Fails a commit if the data file was deleted, moved or replaced. LMDB would go on writing into the open file, but a
+   * restart would not find those writes.
+   */
   async #refuseGone(): Promise<void> {
     if (await hasMoved(this.#file)) throw new Error(`${LMDB_DATA_FILE} was deleted or moved`);
   }

@@ -9,7 +9,10 @@ const orderLosses = {
   "behind-log": "the sorted index does not match the log",
 } as const;
 
-/** A torn end is no damage: every crash may leave one, and it was never acknowledged. */
+/**
+ * Logs a warning for each kind of damage. An incomplete write at the end of the log is not reported: any crash may
+ * leave one, and it was never acknowledged.
+ */
 export function logStartDamage({ report, orderLossAtStart }: LogStorage, log: Log): void {
   const warn = (event: string, about = {}): void => log("warn", `${event}; ${ADVICE}`, about);
   const { isAdopted, damagedIndexes, damagedRecords, gaps, missingSegments } = report;

@@ -27,14 +27,14 @@ function errorOf(error: Failure): DiskError | undefined {
 const LOCK_FILE = "LOCK";
 
 export class NodeDisk implements Disk {
-  /** Ends when the folder is unlocked. */
+  /** The thread for commits. It is stopped when the folder is unlocked. */
   readonly #thread: CommitThread;
   readonly #reads = new ReadQueue();
   readonly #owner: Owner | undefined;
 
   /**
-   * `onTruncated` is called when a file was cut, before anything is appended to it again. With the flags `r`, files can only
-   * be read, which also works in a read-only backup.
+   * `onTruncated` is called when a file was truncated, before anything is appended to it again. With the flags `r`,
+   * files can only be read, which also works in a read-only backup.
    */
   constructor(
     readonly folder: string,
@@ -75,7 +75,7 @@ export class NodeDisk implements Disk {
     });
   }
 
-  /** If the other folder is on another file system, the file is copied. */
+  /** Creates a hard link to the file in `folder`, or a copy if that folder is on another file system. */
   link(name: string, folder: string, done: Done): void {
     this.#unlessMoved(done, () => {
       const to = join(folder, basename(name));
@@ -121,7 +121,10 @@ export class NodeDisk implements Disk {
     );
   }
 
-  /** The path may lead to another data folder by now, which must be neither read nor changed. */
+  /**
+   * Runs `work` only if the folder is still at its path. Otherwise the path may lead to another data folder, which must
+   * be neither read nor changed.
+   */
   #unlessMoved(done: (error: "failed") => void, work: () => void): void {
     checkMoved(this.#thread.folder, (hasMoved) => (hasMoved ? done("failed") : work()));
   }
@@ -131,7 +134,10 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** How often a file that is written to is checked for having been deleted. Each check costs a third of a flush. */
+/**
+ * The interval at which a file that is being written is checked for having been deleted. Not every flush checks,
+ * because a check costs a third as much as the flush.
+ */
 const CHECK_MS = 100;
 
 class NodeFile implements DiskFile {
@@ -184,8 +190,9 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Also fails if the file was deleted: its bytes would be gone when the process ends, although they can be flushed. This
-   * is noticed by the first flush that begins 100 ms after the deletion. If its folder has moved, every flush notices.
+   * Makes the file's bytes durable. It also fails if the file was deleted: the fsync would succeed, but the bytes would
+   * be gone when the process ends. A deletion is noticed at the latest by the first flush that begins `CHECK_MS` after
+   * it. Every flush notices if the folder has moved.
    */
   flush(done: Done): void {
     if (!this.#isCheckDue()) return this.#flushData(done);
@@ -214,7 +221,8 @@ class NodeFile implements DiskFile {
   #flushData(done: Done): void {
     let isFailed = false;
     let running = 2;
-    // Never `full`: after a failed flush it is unknown which earlier writes are on disk.
+    // A failed fsync is never reported as `full`, from which the store could recover: it is unknown which earlier
+    // writes are on disk.
     const ended = (hasFailed: boolean): void => {
       isFailed ||= hasFailed;
       if (--running === 0) done(isFailed ? "failed" : undefined);

@@ -10,10 +10,13 @@ import { syncFolder } from "./data-folder/sync-folder.js";
 import { gatherBatches } from "./gather-batches.js";
 import { NodeDisk } from "./node-disk.js";
 
-/** On small disks, segments are smaller than usual, so that at least this many fit and merging has enough space. */
+/** On small disks, segments are smaller than usual, so that at least this many fit and compaction has enough space. */
 const SEGMENTS_ON_A_DISK = 32;
 const SEGMENT_BYTES_MIN = 256 * 1024;
-/** A part of the reserve must hold the small files of a merge, each of which takes a whole block. */
+/**
+ * The least disk space that the store holds back for a full disk. A part of it must hold the small files that a
+ * compaction writes, each of which takes a whole block.
+ */
 const RESERVE_BYTES_MIN = 512 * 1024;
 
 export interface LogStorageOptions {
@@ -22,7 +25,7 @@ export interface LogStorageOptions {
   readonly primitives: Primitives;
   /** See {@link LogOptions.opensWhenFull}. */
   readonly opensWhenFull?: boolean;
-  /** The shares of a node's memory, and smaller sizes for tests. */
+  /** Sizes that replace the defaults: those that follow from the node's memory budget, and smaller ones in tests. */
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
   >;
@@ -48,7 +51,7 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
     spaceTarget: limits.storeSpaceTarget,
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
-    // The cache is still empty then.
+    // The lists that the log holds while it opens may be as large as the cache, which is still empty at that time.
     listsBytesMax: sizes?.cacheBytes ?? ampleMemory.storeCacheBytes,
     ...gatherBatches(),
     ...sizes,
@@ -59,8 +62,8 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
 }
 
 /**
- * Limits how fast merging uses the disk. The less free space the log has (`haste` from 0 to 1), the shorter the pauses.
- * Even without a pause, other events of the loop run in between.
+ * Limits how fast compaction uses the disk, by a pause after each step of `bytes`. The less free space the log has
+ * (`haste` from 0 to 1), the shorter the pauses. Even without a pause, the event loop runs other work in between.
  */
 const pace: Pace = (bytes, haste, go) => {
   const restMs = (bytes / limits.mergeBytesPerSecond) * 1_000 * (1 - haste);

@@ -14,7 +14,7 @@ export interface OpenedStorage {
   readonly stats?: (() => LogStats) | undefined;
   readonly snapshot?: (() => LogSnapshot) | undefined;
   readonly releaseCache?: (() => void) | undefined;
-  /** How often the log has cut one of its files. */
+  /** How many times the log has truncated one of its files. */
   readonly truncations?: (() => number) | undefined;
 }
 
@@ -47,7 +47,10 @@ export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<
   }
 }
 
-/** The facts of a store that is not open, by name, without changing it. Empty if it cannot be read: opening it then says why. */
+/**
+ * Reads the metadata (facts) of a store that is not open, by name, without changing the store. The result is empty if
+ * it cannot be read: opening it then reports why.
+ */
 export async function readMeta(
   engine: Engine,
   path: string,

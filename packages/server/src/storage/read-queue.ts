@@ -3,7 +3,10 @@
  * a thousand waiting reads of large values would otherwise take a gigabyte.
  */
 
-/** Far more than the pool's few threads work on, so that they never wait for the next read. */
+/**
+ * The limit for all running reads together. It is far more than the few threads of the pool work on, so that they never
+ * wait for their next read.
+ */
 export const READING_BYTES_MAX = 16 * 1024 * 1024;
 
 interface WaitingRead {
@@ -17,7 +20,10 @@ export class ReadQueue {
   #first: WaitingRead | undefined;
   #last: WaitingRead | undefined;
 
-  /** Reads start in the order of their arrival, and one above the limit runs alone. Each must call {@link leave} when it has ended. */
+  /**
+   * Calls `start` when a read of `bytes` fits into the limit. Reads start in the order of their arrival, and one that
+   * is larger than the limit runs alone. Each must call {@link leave} when it has ended.
+   */
   enter(bytes: number, start: () => void): void {
     const read: WaitingRead = { bytes, start, next: undefined };
     if (this.#last === undefined) this.#first = read;

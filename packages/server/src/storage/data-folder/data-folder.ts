@@ -49,14 +49,15 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
     await settleFormat(folder, options);
     const release = await lockFolder(folder);
     try {
-      // Read again: the process that had the lock until now may have migrated the folder.
+      // The format is read again, because the process that held the lock until now may have migrated the folder.
       const format = (await readFormat(folder))?.format ?? FORMAT;
       if (format === 2) await refuseFormat2Holder(folder);
       const storagePath = join(folder, options.engine);
-      // A store that cannot open one of its files may take it for damaged.
+      // Permissions are checked before the store opens, because it may mistake a file that it cannot open for a damaged
+      // one.
       const denied = await deniedIn(storagePath);
       if (denied !== undefined) throw denied;
-      // Earlier releases have left files of root behind.
+      // Earlier releases, when run as root, have left files that belong to root. They are given to the folder's owner.
       keepOwner(storagePath);
       return { path: folder, storagePath, format, warning, release };
     } catch (error) {
@@ -74,8 +75,8 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
 }
 
 /**
- * Files that may be in a folder although it has no FORMAT file: those of an interrupted first start, and `lost+found`,
- * which the root folder of a disk contains.
+ * Whether a file of this name may be in a new data folder, which has no FORMAT file yet. That is true for the leftovers
+ * of an interrupted first start, and for `lost+found`, which the root folder of a disk contains.
  */
 function isHarmless(name: string): boolean {
   return isFormatLeftover(name) || name === HOLDER_FILE || name === "lost+found";

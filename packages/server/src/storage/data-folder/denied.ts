@@ -1,6 +1,6 @@
 /**
- * Names missing permissions and read-only mounts (I980). The storage engines only report that a call has failed, which
- * would send the operator to look for a broken disk.
+ * Explains errors that come from missing permissions or read-only mounts. The storage engines only report that a call
+ * has failed, which would send the operator to look for a broken disk (I980).
  */
 import { constants, existsSync, statSync } from "node:fs";
 import { access, open, readdir } from "node:fs/promises";
@@ -13,12 +13,18 @@ const causes: Readonly<Record<string, string>> = {
   EROFS: "read-only file system",
 };
 
-/** The names of the engines' files. An operator's own files beside them are not in the way. */
+/**
+ * The names of the storage engines' files. Only these are checked, so that an operator's own files in the same folder
+ * cannot keep the node from starting.
+ */
 const ENGINE_FILE = /^([A-Z]+|\d+\.(log|idx|run)|[a-z]+\.mdb)(\.tmp)?$/;
 
 export class DeniedError extends DataFolderError {}
 
-/** The error for the operator, if `error` is one of these. `folder` is what the advice tells them to change. */
+/**
+ * If `error` is a missing permission or a read-only file system, returns an error with advice for the operator.
+ * `folder` is the directory that the advice tells them to change.
+ */
 export function deniedBy(error: unknown, folder: string): DeniedError | undefined {
   const { code = "", path = folder } = error as NodeJS.ErrnoException;
   const cause = causes[code];
@@ -31,7 +37,8 @@ export function deniedBy(error: unknown, folder: string): DeniedError | undefine
 function adviceFor(code: string, path: string, folder: string): string {
   if (code === "EROFS") return "mount it read-write, or use another directory";
   if (code === "EPERM") return "look for an immutable flag (lsattr), or a security policy that forbids it";
-  // The path may be missing, or hidden by a folder above it.
+  // The path may be missing, or be inside a folder that this process cannot enter. So the message describes its nearest
+  // visible ancestor.
   let seen = path;
   while (!existsSync(seen) && dirname(seen) !== seen) seen = dirname(seen);
   const { uid, mode } = statSync(seen);
@@ -44,8 +51,8 @@ function adviceFor(code: string, path: string, folder: string): string {
 }
 
 /**
- * Finds what this process may not use in a data folder and in its engine's folder, without changing anything. `r` is for
- * tools that only read.
+ * Checks that this process may use a data folder, its engine's folder and the engine's files, without changing
+ * anything. Returns the first problem. Tools that only read pass the flags `r`.
  */
 export async function deniedIn(storagePath: string, flags: "r" | "r+" = "r+"): Promise<DeniedError | undefined> {
   const folder = dirname(storagePath);

@@ -1,6 +1,6 @@
 /**
- * The lock of a folder of format 2. The release that wrote that format takes no lock of the kernel, but leaves a file
- * `LOCK.<number>` that names its process.
+ * Detects the lock on a data folder of format 2. The release that wrote that format takes no kernel lock, but writes a
+ * file `LOCK.<number>` that names its process.
  */
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,10 +8,13 @@ import { z } from "zod";
 import { DataFolderError } from "./errors.js";
 
 const LOCK_FILE = /^LOCK\.(?:\d+|tmp-[0-9a-f]+)$/;
-/** `started`: the id of the boot and the tick in which the process began; empty on systems without /proc. */
+/**
+ * The content of a lock file. `started` tells the process from a later one with the same ID: it is the kernel's boot ID
+ * and the process's start time in clock ticks. It is empty on systems without /proc.
+ */
 const holder = z.object({ pid: z.int().min(1), started: z.string() });
 
-/** Rejects with a {@link DataFolderError} if a process of that release uses the folder. */
+/** Rejects with a {@link DataFolderError} if a process of the release that wrote format 2 is using the folder. */
 export async function refuseFormat2Holder(folder: string): Promise<void> {
   for (const path of await lockFiles(folder)) {
     const found = await readFile(path, "utf8")
@@ -40,11 +43,13 @@ async function isRunning({ pid, started }: z.infer<typeof holder>): Promise<bool
   try {
     const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8");
     const stat = await readFile(`/proc/${pid}/stat`, "utf8");
-    // After the program's name, which may contain spaces: first the state, and as the 20th field the start.
+    // The program's name is in parentheses, and may contain spaces. The first field after it is the process's state,
+    // and the 20th is its start time.
     const [state, ...fields] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     return state !== "Z" && (started === "" || started === `${boot.trim()} ${fields[18]}`);
   } catch {
-    // It may be another process with the same number, but two writers would be worse than a refusal.
+    // Without /proc, the ID may belong to another process by now. It counts as running anyway, because two writers
+    // would be worse than a refused start.
     return true;
   }
 }

@@ -26,10 +26,13 @@ export const FORMAT = 8;
 export const FORMAT_OF_RELEASE_02 = 4;
 export const FORMAT_OF_RELEASE_03 = 5;
 export const FORMAT_OF_RELEASE_04 = 6;
-/** The format of the first release. Folders from this one on are migrated. */
+/** The format of the first release. Folders of this format and of later ones can be migrated. */
 const OLDEST = 2;
 
-/** Whether the records of a folder must be converted. Formats 4 to 8 only add to format 3. */
+/**
+ * Whether a folder's records must be rewritten in a migration. Only format 2 needs that: formats 4 to 8 only add to
+ * format 3.
+ */
 export function needsConversion(format: number): boolean {
   return format === OLDEST;
 }
@@ -91,12 +94,18 @@ function engineIn(folder: string): string | undefined {
   return ["MANIFEST", "LOCK"].some((name) => existsSync(join(folder, "log", name))) ? "log" : undefined;
 }
 
-/** For a folder without FORMAT: the error to give if it contains a store, whose data a new FORMAT makes usable again. */
+/**
+ * The error for a folder that has no FORMAT file but contains a store. It tells the operator how to write the file
+ * again. Undefined if there is no store.
+ */
 export function missingFormat(folder: string): DataFolderError | undefined {
   return engineIn(folder) === undefined ? undefined : formatLost(folder, "missing");
 }
 
-/** The node does not write the file itself: only the operator knows which release has used the folder last. */
+/**
+ * The error that tells the operator how to replace a lost FORMAT file. The node does not write the file itself, because
+ * only the operator knows which release has used the folder last.
+ */
 function formatLost(folder: string, how: "damaged" | "missing"): DataFolderError {
   const text = JSON.stringify({ format: FORMAT, engine: engineIn(folder) ?? "log", createdBy: `kvorum ${version}` });
   return new DataFolderError(

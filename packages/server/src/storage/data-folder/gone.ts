@@ -8,12 +8,15 @@ import { hasMoved, NO_SUCH_PATH, pin } from "./pinned.js";
 const LOOK_MS = 1_000;
 
 export interface FolderWatch {
-  /** Looks now. */
+  /** Checks now whether the folder is gone, without waiting for the timer. */
   readonly isGone: () => Promise<boolean>;
   readonly end: () => void;
 }
 
-/** Looks once a second, for nodes that get no writes. Calls `onGone` once. */
+/**
+ * Checks the data folder once a second, and calls `onGone` once if it is gone. Writes notice that by themselves, but a
+ * node may get none.
+ */
 export function watchFolder(
   { path, storagePath }: { readonly path: string; readonly storagePath: string },
   onGone: () => void,

@@ -15,8 +15,8 @@ const holder = z.object({ pid: z.int().min(1), host: z.string(), processes: z.st
 type Holder = z.infer<typeof holder>;
 
 /**
- * Records this process. If the disk has no space, the node starts without the file, and an error message will say
- * "another process".
+ * Writes the PID file for this process. If the disk has no space, the node starts without the file, and a process that
+ * finds the folder locked can only say "in use by another process".
  */
 export async function writeHolder(folder: string): Promise<void> {
   const text = `${JSON.stringify(await thisProcess())}\n`;

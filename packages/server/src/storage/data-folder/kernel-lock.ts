@@ -14,8 +14,8 @@ import { DataFolderError } from "./errors.js";
 import { keepOwner } from "./owner.js";
 import { PRIVATE_FILE } from "./private.js";
 
-// Not a FileHandle: if a worker thread opened it, it would be closed at the end of the thread, while the node continues
-// to run.
+// This gives a plain descriptor, and not a FileHandle. A FileHandle that a worker thread has opened would be closed
+// when that thread ends, which would release the lock while the node still runs.
 const openFile = promisify(open);
 const closeFile = promisify(close);
 

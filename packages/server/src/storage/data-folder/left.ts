@@ -11,7 +11,7 @@ import { PRIVATE_FILE } from "./private.js";
 
 const LEFT_FILE = "LEFT";
 
-/** Never rejects: the member has left in any case. */
+/** Writes the marker file. Never rejects, because the member has left whether or not that succeeds. */
 export async function markLeft(data: string, log: Log): Promise<void> {
   try {
     await writeFile(join(data, LEFT_FILE), "", PRIVATE_FILE);

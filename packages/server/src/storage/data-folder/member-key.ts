@@ -1,6 +1,6 @@
 /**
- * Two secrets of a data folder that are files beside the store, so that no backup contains them: the key by which the
- * members of the cluster know each other, and the first administrator's token (decision 50).
+ * Two secrets that are kept as files in the data folder, outside the store, so that no backup contains them: the key
+ * with which the cluster's members authenticate each other, and the first administrator's token (decision 50).
  */
 import { open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +14,10 @@ const MEMBER_KEY_FILE = "member.key";
 export const ADMIN_TOKEN_FILE = "admin-token";
 const KEY = /^[0-9a-f]{64}$|^[0-9a-f]{32}$/;
 
-/** Undefined if the node has not joined a cluster yet, or if its folder is older than these keys. */
+/**
+ * Reads the cluster's member key. Undefined if the node has not joined a cluster yet, or if its folder is from a
+ * release without such keys.
+ */
 export async function readMemberKey(folder: string): Promise<Uint8Array | undefined> {
   const path = join(folder, MEMBER_KEY_FILE);
   const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
@@ -33,12 +36,13 @@ export function writeMemberKey(folder: string, key: Uint8Array): Promise<void> {
   return writeSecret(folder, MEMBER_KEY_FILE, Buffer.from(key).toString("hex"));
 }
 
-/** Replaces the file in one step, and keeps its owner. When this resolves, it is on disk. */
+/** Writes the file `name` atomically, readable only by its owner. When this resolves, it is on disk. */
 export async function writeSecret(folder: string, name: string, text: string): Promise<void> {
   const temporary = join(folder, `${name}.tmp`);
   const file = await open(temporary, "w", PRIVATE_FILE.mode);
   try {
-    // An operator may have given only this file to the service, such as the key of a certificate.
+    // The new file gets the owner of the one that it replaces, rather than the folder's. An operator may have given
+    // just this file, such as a TLS key, to the service's user.
     keepOwner(temporary, otherOwnerOf(join(folder, name)));
     await file.writeFile(`${text}\n`);
     await file.sync();

@@ -15,7 +15,7 @@ export interface Mount {
 
 /**
  * File systems whose locks may not be visible to other machines, or to processes that reach the same files in another
- * way. Their mount options do not say.
+ * way. Their mount options do not show whether they are.
  */
 const MAYBE_LOCAL = /^(fuse(\..*)?|9p|virtiofs|vboxsf|prl_fs)$/;
 /** Mount options that make locks invisible to other machines. */

@@ -1,6 +1,7 @@
 /**
- * What Kvorum creates as root belongs to the owner of the folder that it is created in (I980). Otherwise one command under
- * `sudo` would leave files that the service's user cannot open. Other users cannot give files away, and need not.
+ * When Kvorum runs as root, it gives the files that it creates to the owner of their folder (I980). Otherwise one
+ * command under `sudo` would leave files that the service's user cannot open. Users other than root cannot change a
+ * file's owner, so nothing is done for them.
  */
 import { lchownSync, lstatSync, readdirSync, statSync, type Stats } from "node:fs";
 import { mkdir } from "node:fs/promises";
@@ -9,16 +10,21 @@ import { PRIVATE_FOLDER } from "./private.js";
 
 export type Owner = Pick<Stats, "uid" | "gid">;
 
-/** The mode of folders such as /tmp, where each user's files are protected from the others. */
+/**
+ * The sticky bit. It marks shared folders such as /tmp, whose owner must not get the files that others create there.
+ */
 const STICKY = 0o1000;
 
-/** To whom this process must give what it creates in `folder`; undefined if it keeps it. */
+/**
+ * The user who should own the files that this process creates in `folder`; undefined if their owner need not change.
+ */
 export function ownerFor(folder: string): Owner | undefined {
-  // The top of a volume often belongs to root, and only the data folder's files to the service.
+  // The owner of FORMAT comes first. If the data folder is the top of a volume, it often belongs to root, while its
+  // files belong to the service's user.
   return otherOwnerOf(join(folder, "FORMAT")) ?? otherOwnerOf(folder);
 }
 
-/** The owner of a path, if this process is root's and the path another user's. */
+/** The owner of `path`, if this process runs as root and the path belongs to another user. Otherwise undefined. */
 export function otherOwnerOf(path: string): Owner | undefined {
   if (process.geteuid?.() !== 0) return undefined;
   try {
@@ -29,17 +35,18 @@ export function otherOwnerOf(path: string): Owner | undefined {
   }
 }
 
-/** Gives a file that Kvorum has made, or such a folder with all that is in it, to `owner`. */
+/** Changes the owner of a file that Kvorum has created, or of such a folder and all its contents, to `owner`. */
 export function keepOwner(path: string, owner = ownerFor(dirname(path))): void {
   if (owner === undefined) return;
   try {
     const stats = lstatSync(path);
     if (stats.isDirectory()) for (const name of readdirSync(path)) keepOwner(join(path, name), owner);
-    // A link may lead to a file that is not Kvorum's.
+    // Symbolic and hard links are left alone, because they may lead to a file that is not Kvorum's.
     else if (!stats.isFile() || stats.nlink > 1) return;
     if (stats.uid !== owner.uid) lchownSync(path, owner.uid, owner.gid);
   } catch {
-    // Some file systems have no owners, and some containers may not change them. denied.ts names a file that is then in the way.
+    // Some file systems have no owners, and some containers may not change them. If that later keeps the node from
+    // opening a file, denied.ts reports it.
   }
 }
 

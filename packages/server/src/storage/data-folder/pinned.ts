@@ -1,10 +1,14 @@
 /**
- * Tells whether a path still leads to the folder or file that was opened. After `mv`, or after a symbolic link was changed, open
- * files go on taking writes, which no restart finds, and new files would land in another folder.
+ * Tells whether a path still leads to the folder or file that was opened. After `mv`, or after a symbolic link was
+ * changed, writes to the open files still succeed, but a restart would not find them. New files would be created in
+ * another folder.
  */
 import { stat, statSync, type BigIntStats } from "node:fs";
 
-/** The file system reuses neither number while a file in the folder is open. */
+/**
+ * A path, with the device and inode numbers that it had when it was opened. The file system does not reuse them while a
+ * file in the folder is open, so they identify it.
+ */
 export interface Pinned {
   readonly path: string;
   readonly dev: bigint;
@@ -14,7 +18,10 @@ export interface Pinned {
 /** The errors which say that the path leads nowhere. Others, such as a failing disk, say nothing about it. */
 export const NO_SUCH_PATH: readonly (string | undefined)[] = ["ENOENT", "ENOTDIR", "ELOOP"];
 
-/** Undefined if the folder cannot be seen. Opening its files then fails, with a better message. */
+/**
+ * Records which folder or file `path` leads to now. Undefined if it cannot be examined: opening its files then fails
+ * too, with a better message.
+ */
 export function pin(path: string): Pinned | undefined {
   try {
     const { dev, ino } = statSync(path, { bigint: true });

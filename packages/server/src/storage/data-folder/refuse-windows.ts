@@ -1,4 +1,7 @@
-/** Windows can't flush a folder, so a new file of the log might be gone after a power cut, with writes that were acknowledged. */
+/**
+ * Keeps nodes from running on Windows. Windows cannot fsync a directory, so a new file of the log might be gone after a
+ * power cut, together with acknowledged writes.
+ */
 import { DataFolderError } from "./errors.js";
 
 /** @throws DataFolderError on Windows, where clients work and nodes do not */

@@ -1,6 +1,7 @@
 /**
- * The file by which a restore tells the node's first start to revoke the backup's tokens (I1175). A backup cannot know
- * which of them were revoked later, so all are, except those that the operator has named.
+ * The file by which a restore tells the node's first start to revoke the access tokens in the backup. A backup cannot
+ * know which of them were revoked after it was taken. So all are revoked, except those that the operator has named
+ * (I1175).
  */
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
@@ -10,7 +11,10 @@ import { writeSecret } from "./member-key.js";
 const FILE = "restored-tokens";
 
 export interface TokenRevocation {
-  /** The time of the restore. Another node of the restored cluster may already have created newer tokens. */
+  /**
+   * The time of the restore, in milliseconds since the epoch. Only older tokens are revoked, because another node of
+   * the restored cluster may already have created new ones.
+   */
   readonly createdBeforeMs: number;
   /** The IDs of the tokens that stay valid. */
   readonly kept: readonly string[];
@@ -20,7 +24,10 @@ export function orderRevocation(folder: string, kept: readonly string[]): Promis
   return writeSecret(folder, FILE, JSON.stringify({ createdBeforeMs: Date.now(), kept } satisfies TokenRevocation));
 }
 
-/** Has `revoke` carry out the order in this data folder, and then removes it. Returns whether there was one. */
+/**
+ * If a restore has left its file in this data folder, calls `revoke` with the content, and then deletes the file.
+ * Returns whether there was one.
+ */
 export async function followRevocation(
   folder: string,
   revoke: (order: TokenRevocation) => Promise<void>,

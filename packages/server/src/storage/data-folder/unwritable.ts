@@ -12,7 +12,10 @@ export class UnwritableError extends Error {
   override readonly name = "UnwritableError";
 }
 
-/** Undefined unless `error`, or one of its causes, is a full disk or a missing permission. `role`: what `folder` is to the user. */
+/**
+ * Returns an error with advice if `error`, or one of its causes, is a full disk or a missing permission. `role` names
+ * the folder in the message, as in "the temporary directory".
+ */
 export function unwritable(
   error: unknown,
   role: string,
@@ -33,7 +36,10 @@ export function unwritableTemporary(error: unknown): UnwritableError | undefined
   return unwritable(error, "the temporary directory", tmpdir(), "set TMPDIR to another directory");
 }
 
-/** For work that also reads other directories, so that a missing permission need not be that of the written one. */
+/**
+ * Whether `error`, or one of its causes, is a full disk. Work that also reads other directories checks this before it
+ * blames the one that it writes to, since a missing permission could concern any of them.
+ */
 export function isFull(error: unknown): boolean {
   return error instanceof Error && (((error as NodeJS.ErrnoException).code ?? "") in FULL || isFull(error.cause));
 }

@@ -15,7 +15,7 @@ import {
 import type { OpenedStorage } from "../open-storage.js";
 
 export interface Conversion {
-  /** The records that this run has converted. */
+  /** The number of records that this run has converted. */
   readonly records: number;
   readonly unreadable: number;
   /** Why the run ended early. */
@@ -27,10 +27,15 @@ export interface ConvertOptions {
   readonly batchBytes?: number;
 }
 
-/** Large enough that flushes cost little, small enough for a disk that is nearly full. */
+/**
+ * The size of one batch of converted records. It is large enough that fsyncs cost little, and small enough for a disk
+ * that is nearly full.
+ */
 const BATCH_BYTES = 512 * 1024;
 const FULL_PAUSE_MS = 100;
-/** A disk counts as full after this many attempts between which the log has not merged anything. */
+/**
+ * The conversion gives up on a full disk after this many attempts in a row during which compaction has freed no space.
+ */
 const FULL_ATTEMPTS = 20;
 
 export async function convertRecords(
@@ -46,7 +51,8 @@ export async function convertRecords(
   let bytes = 0;
   let fromHash = 0n;
   const visit = (record: StoredRecord): boolean => {
-    // A scan that is interrupted goes on at this hash, which another key may share.
+    // When a full batch interrupts the scan, it resumes at this hash and not after it, because another key may have the
+    // same hash.
     fromHash = record.hash;
     const write = old.convert(record);
     if (write === undefined) return true;
@@ -74,12 +80,15 @@ export async function convertRecords(
   return { records, unreadable, error: undefined };
 }
 
-/** On a disk with little space, this waits for the log to merge away the records that were replaced. */
+/**
+ * Writes one batch. If the disk is full, it waits for the log's compaction to reclaim the space of the replaced
+ * records, and tries again.
+ */
 async function written(
   { storage, stats }: OpenedStorage,
   records: readonly RecordWrite[],
 ): Promise<StorageError | undefined> {
-  // These records replace others, so they may use the reserve as deletes do.
+  // These records only replace others, so like deletes they may use the disk space that the store holds in reserve.
   const batch = { records, reserve: "tombstone" } as const;
   let diskBytes = stats?.().diskBytes;
   for (let attempts = 1; ; attempts++) {
@@ -87,7 +96,8 @@ async function written(
     if (error !== "full" || stats === undefined || attempts === FULL_ATTEMPTS) return error;
     await sleep(FULL_PAUSE_MS);
     const now = stats().diskBytes;
-    // Only a new low counts as progress: a merge that fails for lack of space changes the size, too.
+    // Only a new minimum of the log's size counts as progress, because a compaction that fails for lack of space also
+    // changes the size.
     if (now < (diskBytes as number)) {
       diskBytes = now;
       attempts = 0;

@@ -34,16 +34,20 @@ export async function openMigrated(
   if (format === FORMAT) return await openStorage(storagePath, primitives, log);
   const isConverted = needsConversion(format);
   if (isConverted) log("info", "migrating the data directory", { folder: path, from: format, to: FORMAT });
-  // Before anything is written, because the earlier release would take states of a new format for damage.
+  // The folder is marked before anything is written, so that the earlier release refuses to open it. That release would
+  // mistake records of the new format for damage.
   await markMigrating(path, format);
-  // The first release takes its lock and then reads FORMAT. So it has the lock by now, or it will refuse the folder.
+  // The first release may be starting on this folder at the same time. It takes its lock and then reads FORMAT, so
+  // either this check finds its lock, or it will see the mark and refuse the folder.
   if (isConverted) await refuseFormat2Holder(path);
   const opened = await openStorage(storagePath, primitives, log);
   try {
-    // A later folder may have the note already, with the time of its own upgrade.
+    // Folders newer than release 0.4 skip `noteUpgrade`. They may already have its note, whose time must not be
+    // overwritten.
     const isNoted = format > FORMAT_OF_RELEASE_04 || (await noteUpgrade(opened, format, primitives));
     const isWhole = !isConverted || (await convert(folder, opened, primitives, log));
-    // Otherwise the next start tries again. A node must also start on a full disk.
+    // If a step is incomplete, the folder stays marked as migrating, and the next start tries again. That is not an
+    // error, because a node must also start on a full disk.
     if (isNoted && isWhole) await markMigrated(path);
     return opened;
   } catch (error) {
@@ -64,7 +68,11 @@ export async function migrateFolder(data: string, log: Log, engine: Engine = "lo
   }
 }
 
-/** Up to release 0.3 each edit of a value expired by itself, and those that have ended by now must stay so (I1168). */
+/**
+ * Stores a note of the time from which this node uses shared expiry, and returns whether that succeeded. Up to release
+ * 0.3, each concurrent edit of a value expired on its own. Edits that had expired before the upgrade must not come back
+ * now that they share the latest expiry (I1168).
+ */
 function noteUpgrade({ storage }: OpenedStorage, format: number, primitives: Primitives): Promise<boolean> {
   const meta = [sharedExpiryMeta(primitives, format <= FORMAT_OF_RELEASE_03 ? Date.now() : 0)];
   return new Promise((done) => storage.apply({ meta }, (error) => done(error === undefined)));

@@ -35,7 +35,10 @@ export async function refuseExisting(path: string): Promise<void> {
   if (exists) throw new DataFolderError(`${path} already exists: name a new directory`);
 }
 
-/** The name and cluster of the member that the folder belongs to. Only reads, and rejects if this process may not. */
+/**
+ * The name and cluster of the member that the folder belongs to; undefined if the log does not say. It changes nothing,
+ * and rejects if this process has no permission to read the log.
+ */
 export async function ownerOf(logFolder: string, primitives: Primitives): Promise<CopyOf | undefined> {
   const facts = await factsOf(logFolder, primitives);
   const owner = facts === "failed" ? undefined : copyOf(primitives, facts.get("identity"));

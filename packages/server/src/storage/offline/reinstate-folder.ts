@@ -1,4 +1,7 @@
-/** `kvorum reinstate`: declares that a member goes on from a data folder, also if that is an old copy. All data is kept. */
+/**
+ * `kvorum reinstate`: lets a member start from a data folder even if that is an old copy, such as a restored snapshot.
+ * All data is kept.
+ */
 import { resolve } from "node:path";
 import { systemClock } from "@kvorum/client/internal";
 import { reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
