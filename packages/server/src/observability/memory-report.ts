@@ -6,27 +6,30 @@ import type { LogStats } from "@kvorum/store";
 export interface MemoryReport extends Partial<RealMemory> {
   readonly budgetBytes: number;
   readonly shares: Readonly<Record<MemoryShare, { readonly usedBytes: number; readonly limitBytes: number }>>;
-  /** These two grow with the keys, and come on top of the budget. */
+  /**
+   * The memory of the store's index of keys, and of the Merkle trees. Both grow with the number of keys, and come on
+   * top of the budget.
+   */
   readonly keyIndexBytes: number;
   readonly hashTreeBytes: number;
-  /** Of the node's process, without its workers. */
+  /** The resident memory (RSS) of the node's process, without its worker processes. */
   readonly residentBytes: number;
   readonly availableBytes: number;
 }
 
 export interface StoreReport {
-  /** The log and the order together. */
+  /** The size on disk of the log and the sorted index together. */
   readonly diskBytes: number;
   readonly order: { readonly runs: number; readonly diskBytes: number; readonly losses: number };
 }
 
-/** What the status says of the node that answers. LMDB has no `store`. */
+/** The memory and disk use of the node that serves a request for the status. With LMDB, `store` is missing. */
 export interface OwnResources {
   readonly memory?: MemoryReport | undefined;
   readonly store?: StoreReport | undefined;
 }
 
-/** The bytes that one part of the node holds now. */
+/** The bytes that one part of the node holds now, by the share of the memory budget that they count toward. */
 export type MemoryUse = Partial<Record<MemoryShare | "keyIndex" | "hashTrees", number>>;
 
 export function memoryReport(

@@ -6,7 +6,10 @@ export const MEMORY_TOPIC = "memory";
 const MIB = 1024 * 1024;
 const short = z.object({ isShort: z.literal(true), totalBytes: z.number(), availableBytes: z.number() });
 
-/** The line of each such member, by its name. `reports`: by member, the JSON of its `MemoryReport`. */
+/**
+ * A warning for each member that is short of memory, by the member's name. `reports` has each member's `MemoryReport`
+ * as JSON.
+ */
 export function memoryLines(reports: ReadonlyMap<string, string>): Map<string, string> {
   const lines = new Map<string, string>();
   for (const [name, json] of reports) {

@@ -1,4 +1,4 @@
-/** The metric of a node with TLS. */
+/** The metric for when a node's TLS certificate expires. */
 import { Gauge, type Registry } from "prom-client";
 
 export function addCertificateMetrics(registry: Registry, endsAtMs: () => number): void {

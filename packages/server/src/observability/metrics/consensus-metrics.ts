@@ -1,8 +1,13 @@
-/** The counters of consistent buckets: how often writers and transactions meet at a key, and how often one member takes over from another. */
+/**
+ * The counters of strongly consistent buckets: how often writes and transactions contend for a key, and how often one
+ * member takes over as proposer or coordinator from another.
+ */
 import type { NodeStats } from "@kvorum/core";
 import type { MetricDefinition } from "./readings.js";
 
-/** It does not compile while a field of the statistics has no metric. */
+/**
+ * The name and help text of a metric for every field of `Stats`. A new field does not compile until it has its metric.
+ */
 type Counted<Stats> = Readonly<Record<keyof Stats, readonly [name: string, help: string]>>;
 
 const ofRegisters: Counted<NodeStats["consensus"]> = {

@@ -9,7 +9,7 @@ export function addDiskMetrics(registry: Registry, folder: string): void {
     labelNames: ["space"],
     registers: [registry],
     async collect() {
-      // Without an answer, as from a file system that is gone, the last values remain.
+      // If the file system cannot be queried, for example because it is gone, the gauge keeps its last values.
       const disk = await diskSpace(folder);
       if (disk === undefined) return;
       this.set({ space: "size" }, disk.size);
@@ -18,7 +18,10 @@ export function addDiskMetrics(registry: Registry, folder: string): void {
   });
 }
 
-/** Bytes of the folder's file system: its size, and what is free for this process. Undefined if it does not answer. */
+/**
+ * The size of the folder's file system, and the space that is free for this process, in bytes. Undefined if the query
+ * fails.
+ */
 export async function diskSpace(folder: string): Promise<{ size: number; free: number } | undefined> {
   const disk = await statfs(folder).catch(() => undefined);
   return disk && { size: disk.blocks * disk.bsize, free: disk.bavail * disk.bsize };

@@ -40,7 +40,10 @@ export class Distribution {
     series.sum += value;
   }
 
-  /** How many values each bucket has: those up to its bound, and in the last one those above all bounds. */
+  /**
+   * A copy of the counts for the label value `of`, one for each bucket and not cumulative. The last counts the values
+   * above all bounds.
+   */
   countsOf(of: string): Float64Array {
     return this.#series.get(of)?.counts.slice() ?? new Float64Array(this.bounds.length + 1);
   }

@@ -26,7 +26,7 @@ export function addLinkMetrics(registry: Registry, links: () => readonly LinkVie
       labelNames,
       registers: [registry],
       collect() {
-        // A link that was removed must leave no series.
+        // The gauge is cleared first, so that the time series of a removed link disappear.
         this.reset();
         for (const link of links()) set(this, link);
       },

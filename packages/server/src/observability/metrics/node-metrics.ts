@@ -10,7 +10,10 @@ import { limits, type NodeStats } from "@kvorum/core";
 import { HotKeys } from "../traffic/hot-keys.js";
 import { version } from "../../base/version.js";
 
-/** The names under which requests are counted. They are the same for HTTP, the peer protocol and embedded nodes. */
+/**
+ * The operation names under which requests are counted. They are the same for HTTP, the peer protocol and embedded
+ * nodes.
+ */
 export type Operation =
   | "get"
   | "put"
@@ -41,10 +44,13 @@ export type Operation =
   | "tokens"
   | "links"
   | "other"
-  /** Those of DynamoDB's API have Amazon's names, such as `GetItem`. */
+  /** The operations of the DynamoDB API have Amazon's names, such as `GetItem`. */
   | Capitalize<string>;
 
-/** From 100 microseconds, the time of a local read, to the longest timeout. */
+/**
+ * The bucket bounds of the latency histogram, in seconds: from 100 microseconds, the time of a local read, to the
+ * longest timeout.
+ */
 const SECONDS = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 120,
 ];
@@ -71,12 +77,15 @@ export class NodeMetrics {
     SIBLINGS,
   );
 
-  /** The node's numbers for the page that is being made: taken once, because counting keys costs time. */
+  /**
+   * The node's statistics for the current scrape. All metrics share one call of `count`, because counting keys takes
+   * time.
+   */
   #stats: NodeStats | undefined;
 
   /**
-   * `stats` is called each time Prometheus asks. `processMetrics` adds Node's own metrics: memory, CPU, event loop and
-   * garbage collection.
+   * `count` returns the node's statistics, and is called once for each scrape. `processMetrics` adds the metrics of
+   * Node.js itself: memory, CPU, event loop and garbage collection.
    */
   constructor(count: () => NodeStats, processMetrics = true, storeStats?: () => LogStats) {
     const stats = (): NodeStats => (this.#stats ??= count());
@@ -91,8 +100,8 @@ export class NodeMetrics {
   }
 
   /**
-   * Counts one answered request. `result` is one of a fixed set of names and never contains input, so that the number
-   * of metrics is limited.
+   * Counts one finished request. `result` must be one of a fixed set of names and never contain user input, so that the
+   * number of time series is limited.
    */
   observe(operation: Operation, result: string, seconds: number): void {
     let results = this.answers.get(operation);

@@ -48,7 +48,10 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, byt
   ]);
 }
 
-/** `stats` is undefined until the first client has come. Their memory counts as HTTP's. */
+/**
+ * Adds the metrics of clients that connect over WebSockets. `stats` returns undefined until the first has connected.
+ * Their memory is reported in the HTTP server's metrics.
+ */
 export function addWebSocketMetrics(registry: Registry, stats: () => PeerTraffic | undefined): void {
   addGauges(registry, stats, [
     [

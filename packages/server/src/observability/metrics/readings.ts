@@ -32,7 +32,7 @@ export function addCounters<Stats>(
       help,
       registers: [registry],
       collect() {
-        // A counter cannot be set.
+        // prom-client has no way to set a counter, so it is reset and then raised to the current value.
         this.reset();
         this.inc(value(stats()));
       },

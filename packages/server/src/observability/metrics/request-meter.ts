@@ -27,8 +27,8 @@ export class RequestMeter {
   ) {}
 
   /**
-   * Returns a link for the reply that also counts the request. Messages that are not a client's request get `link`
-   * itself.
+   * Wraps `link`, on which the reply to this message is sent, so that the reply also counts the request. For a message
+   * that is not a client's request, returns `link` itself.
    */
   link({ message, requestId }: Envelope, link: Link): Link {
     const operation = link.hello.role === "client" && requestId !== 0 ? operationOf(message) : undefined;
@@ -42,10 +42,11 @@ export class RequestMeter {
       address: link.address,
       isWebSocket: link.isWebSocket,
       reply: (id, answer) => {
-        // The request is counted when it comes again.
+        // `send-again` asks the client to repeat the request, so only the repetition is counted.
         if (answer.kind === "send-again") return link.reply(id, answer);
         const failure = answer.kind === "failed" ? answer.failure : undefined;
-        // Each value of a batch is a put. Those that were not stored come again alone.
+        // Each value that a batch has stored counts as one put. The client sends the others again as single puts, which
+        // are counted then.
         const puts =
           answer.kind === "client-puts-said" ? answer.results.filter((result) => result === "stored").length : 1;
         for (let put = 0; put < puts; put++)

@@ -1,4 +1,7 @@
-/** OpenTelemetry: a span for each read and write that a node handles, by whichever API, with a child for each replica that it asked. */
+/**
+ * OpenTelemetry: a span for each read and write that a node handles, through any API, with a child span for each
+ * replica that it asked.
+ */
 import { namesOf, type Primitives, type Request, type RequestObserver, type Trace } from "@kvorum/core";
 import {
   context,
@@ -12,14 +15,18 @@ import {
 } from "@opentelemetry/api";
 import { version } from "../../base/version.js";
 
-/** Undefined if the process has registered no tracer provider. Requests cost nothing more then. */
+/**
+ * Returns the observer that creates the spans. Undefined if the process has registered no tracer provider, so that
+ * requests then pay nothing for tracing.
+ */
 export function spanObserver(self: string, primitives: Primitives): RequestObserver | undefined {
   const tracer = trace.getTracer("kvorum", version);
-  // This span never ends, so it is not exported.
+  // Only a registered provider gives a span a valid context. The probe span is never ended, so it is not exported.
   if (!isSpanContextValid(tracer.startSpan("probe", { root: true }).spanContext())) return undefined;
   return (request) => {
     const { operation, via, key, startedAtMs } = request;
-    // The peer protocol carries no trace context. What is active when its bytes arrive belongs to another request.
+    // The peer protocol carries no trace context, so its requests get root spans. The context that happens to be active
+    // when their bytes arrive belongs to another request.
     const hasParent = via === "http" || via === "dynamodb" || via === "embedded";
     const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
     const span = tracer.startSpan(

@@ -1,4 +1,7 @@
-/** Metrics of the log: how much space it uses, how much of it is live data, and the work of merging. */
+/**
+ * Metrics of the log-structured store: how much space it uses, how much of that is live data, and the work of
+ * compaction.
+ */
 import type { LogStats } from "@kvorum/store";
 import { Gauge, type Registry } from "prom-client";
 import { addCounters, addGauges } from "./readings.js";
@@ -29,7 +32,8 @@ export function addStoreMetrics(registry: Registry, stats: () => LogStats, parti
       const { liveBytes, liveBytesByPartition: all } = stats();
       const count = partitions();
       const sumOf = (from: number, to?: number): number => all.slice(from, to).reduce((sum, bytes) => sum + bytes, 0);
-      // The history and the journal have the two numbers behind the ring's last (design/formats/data-folder.md).
+      // The store keeps the history and the journal under the two partition numbers that follow the ring's last
+      // partition (design/formats/data-folder.md).
       this.set({ kind: "records" }, sumOf(0, count));
       this.set({ kind: "history" }, sumOf(count, count + 1));
       this.set({ kind: "journal" }, sumOf(count + 1));

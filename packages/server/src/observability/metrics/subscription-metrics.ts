@@ -27,7 +27,7 @@ export function addSubscriptionMetrics(registry: Registry, subscriptions: () => 
         labelNames: ["bucket", "subscription"],
         registers: [],
         collect() {
-          // A subscription that was deleted must leave no series.
+          // The gauge is cleared first, so that the time series of a deleted subscription disappear.
           this.reset();
           for (const each of subscriptions()) this.set({ bucket: each.bucket, subscription: each.name }, value(each));
         },

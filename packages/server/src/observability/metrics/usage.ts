@@ -1,20 +1,26 @@
-/** Measures what the node takes of its machine. A report takes the last figures, so that it never waits for a disk. */
+/**
+ * Measures the node's use of CPU and disk at regular intervals. A report returns the latest figures, so that it never
+ * waits for a disk.
+ */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { diskSpace } from "./disk-metrics.js";
 
 const LOOK_MS = 5_000;
 
-/** What could not be measured is null. */
+/** The node's uptime and its use of the machine. A figure that could not be measured is null. */
 export interface Usage {
   readonly upMs: number;
   readonly storedBytes: number | null;
   readonly disk: { readonly size: number; readonly free: number } | null;
-  /** In the last seconds; 1 is one whole core. */
+  /** The CPU use during the last interval, in cores: 1 is one core at full load. */
   readonly processor: number | null;
 }
 
-/** `storedBytes`: the size of the store, if its engine knows it. Otherwise the files of the folder are measured. */
+/**
+ * Starts measuring. `storedBytes` returns the size of the store, if its engine knows it. Otherwise the files in
+ * `folder` are added up.
+ */
 export function watchUsage(
   folder: string,
   storedBytes?: () => number,
@@ -26,7 +32,8 @@ export function watchUsage(
   let folderBytes: number | null = null;
   let isMeasuring = false;
   const measureDisk = async (): Promise<void> => {
-    // On a disk that hangs, each further question would hold one more thread.
+    // Only one measurement runs at a time. On a disk that hangs, each further one would block another thread of the
+    // pool.
     if (isMeasuring) return;
     isMeasuring = true;
     disk = (await diskSpace(folder)) ?? null;
@@ -52,7 +59,10 @@ export function watchUsage(
   };
 }
 
-/** By blocks, because a file may be mapped larger than what was written to it. */
+/**
+ * The disk space that the folder's files use. It counts allocated blocks and not lengths, because a memory-mapped file
+ * may be longer than what was written to it.
+ */
 async function bytesIn(folder: string): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder, { recursive: true })) bytes += 512 * (await stat(join(folder, name))).blocks;

@@ -22,10 +22,10 @@ interface Counter {
 export interface HotKey {
   /** `bucket/key` in UTF-8. */
   readonly id: Buffer;
-  /** Requests per second. */
+  /** The key's reads and writes per second. */
   readonly reads: number;
   readonly writes: number;
-  /** The share of all reads and writes of single keys. */
+  /** This key's fraction of all reads and writes of single keys, from 0 to 1. */
   readonly share: number;
 }
 
@@ -60,7 +60,10 @@ export class HotKeys {
     if (--this.#skip <= 0) this.#count(id, isWrite);
   }
 
-  /** Starts a new count and keeps the previous one, so that a report covers the last minute. */
+  /**
+   * Starts a new sketch, and drops all but the previous one. A report adds up those two, so it covers only recent
+   * requests.
+   */
   turn(): void {
     this.#last = this.#current;
     this.#current = new Sketch(this.clock.monotonicMs());
@@ -94,7 +97,8 @@ export class HotKeys {
 
   #count(id: Uint8Array, isWrite: boolean): void {
     const stride = this.#stride;
-    // Random intervals, because clients may send requests in a regular pattern.
+    // The gap to the next sampled request is random, with `stride` as its mean, because a fixed gap could coincide with
+    // a regular pattern in the clients' requests.
     this.#skip = stride === 1 ? 1 : 1 + Math.floor(this.random() * (2 * stride - 1));
     this.#current.add(Buffer.from(id.buffer, id.byteOffset, id.length).toString("latin1"), isWrite, stride);
     if (++this.#counted >= ADAPT_AFTER) this.#adapt();
@@ -111,14 +115,14 @@ export class HotKeys {
 }
 
 class Sketch {
-  /** Where the counts of each key are. */
+  /** For each tracked key, its slot: its index in the arrays below. */
   readonly #places = new Map<string, number>();
   readonly #names: string[] = [];
   readonly #reads = new Float64Array(COUNTERS_MAX);
   readonly #writes = new Float64Array(COUNTERS_MAX);
   /**
-   * All counted requests of a key, and those of the keys that had its place before. So the key's own count may be too
-   * low by the difference.
+   * For each slot, the requests of its key plus those of the keys that had the slot before. This is an upper bound for
+   * the key's true count, while `#reads` and `#writes` together are a lower bound.
    */
   readonly #counts = new Float64Array(COUNTERS_MAX);
   total = 0;
@@ -139,7 +143,7 @@ class Sketch {
     }
   }
 
-  /** A new key gets a free place, or that of the key with the lowest count. */
+  /** Gives a new key a free slot, or that of the key with the lowest count. */
   #placeFor(name: string): number {
     let place = this.#names.length;
     if (place === COUNTERS_MAX) {

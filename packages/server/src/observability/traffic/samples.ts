@@ -7,10 +7,15 @@ import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
 
 export const SAMPLE_MS = 15_000;
 export const SAMPLES_MAX = 240;
-/** After less time than this, a rate would be too inaccurate. */
+/**
+ * A report includes the unfinished sample only once it covers this much time, because its rates would be too inaccurate
+ * before.
+ */
 const PART_MS = 1_000;
 
-/** Whether the cluster caused a result, and not the request. */
+/**
+ * Whether a request's result is an error that the cluster caused, as opposed to a success or a mistake in the request.
+ */
 export type IsFault = (result: string) => boolean;
 
 /** Counts since the node's start. */
@@ -20,12 +25,15 @@ interface Totals {
   readonly failed: number;
   readonly refused: number;
   readonly conflicts: number;
-  /** The number of requests in each bucket of the metrics' latency histogram. */
+  /** The number of reads, and of writes, in each bucket of the metrics' latency histogram. */
   readonly readTimes: Float64Array;
   readonly writeTimes: Float64Array;
 }
 
-/** Rates are per second, times in milliseconds; a time is null if there was no such request. */
+/**
+ * The fields of a sample. Rates are per second, and latency percentiles are in milliseconds. A percentile is null if
+ * there was no such request.
+ */
 export const sampleFields = [
   "reads",
   "writes",
@@ -39,7 +47,7 @@ export const sampleFields = [
 ] as const;
 export type Sample = { readonly [Field in (typeof sampleFields)[number]]: number | null };
 
-/** One list for each field, all of the same length. */
+/** A series of samples as columns: one list for each field, all of the same length. */
 export type SampleColumns = { readonly [Field in keyof Sample]: readonly (number | null)[] };
 
 export interface TrafficReport extends SampleColumns {
@@ -77,9 +85,10 @@ export class TrafficSamples {
   }
 
   take(): void {
-    // The timer is due at the end of a sample, and may be a little early.
+    // The number of the sample that has just ended. The timer may fire a little early, so the time is rounded to the
+    // nearest boundary between samples.
     const slot = slotAt(this.clock.wallMs() + SAMPLE_MS / 2) - 1;
-    // While the machine slept, no samples were taken.
+    // Periods without a sample, as when the machine was asleep, get blank ones, so that later samples keep their times.
     for (let missed = Math.min(SAMPLES_MAX, slot - this.#next); missed > 0; missed--) this.#add(BLANK);
     this.#add(this.#current());
     this.#next = Math.max(this.#next, slot + 1);
@@ -146,7 +155,8 @@ function totalsOf({ answers, seconds, siblings }: NodeMetrics, isFault: IsFault)
     writes: count(writes, () => true),
     failed: count(all, (result) => isFault(result) && result !== "overloaded"),
     refused: count(all, (result) => result === "overloaded"),
-    // The first bucket has the reads that found one value.
+    // The number of reads that found siblings. The histogram's first bucket is left out, since it has the reads that
+    // found one value.
     conflicts: found.reduce((sum, times, at) => (at === 0 ? sum : sum + times), 0),
     readTimes: added(reads.map((operation) => seconds.countsOf(operation))),
     writeTimes: added(writes.map((operation) => seconds.countsOf(operation))),
@@ -159,7 +169,11 @@ function added(lists: readonly Float64Array[]): Float64Array {
   return sum;
 }
 
-/** The time within which this share of the requests was answered. `counts` are by upper bounds in seconds; within a bucket they count as evenly spread. */
+/**
+ * Estimates a latency percentile in milliseconds, such as the p99 for a `share` of 0.99; null if there were no
+ * requests. `counts` is a histogram with the upper `bounds` in seconds. Within a bucket, the result is interpolated
+ * linearly.
+ */
 export function percentileMs(counts: Float64Array, bounds: readonly number[], share: number): number | null {
   const wanted = share * counts.reduce((sum, count) => sum + count, 0);
   if (wanted === 0) return null;

@@ -7,7 +7,7 @@ import { SLOW_REQUEST, SYSTEM_BUCKET, type Clock, type Log, type Trace } from "@
 const REQUESTS_MAX = 50;
 
 export interface SlowRequest {
-  /** Unique on its node until that restarts. */
+  /** Identifies the request among those of this node, until the node restarts. */
   readonly id: string;
   /** When the request ended, in milliseconds since the epoch. */
   readonly at: number;
@@ -16,13 +16,13 @@ export interface SlowRequest {
   readonly key: string;
   readonly sort?: string | undefined;
   readonly door: string;
-  /** `ok`, or the problem's name. */
+  /** `ok`, or the error code. */
   readonly result: string;
   readonly trace: Trace;
 }
 
 export class SlowRequests {
-  /** The newest last. */
+  /** The most recent slow requests, with the newest last. */
   readonly list: SlowRequest[] = [];
   #count = 0;
 

@@ -9,7 +9,10 @@ import type { SlowRequests } from "./slow-requests.js";
 export type TrafficTopic = "traffic" | "hot-keys" | "slow-requests";
 
 const HOT_KEYS_MAX = 50;
-/** Hot keys are those of the last 30 to 60 seconds. */
+/**
+ * The count of hot keys starts anew after this many samples, which is 30 seconds. A report includes the previous count,
+ * and so covers the last 30 to 60 seconds.
+ */
 const SAMPLES_A_TURN = 2;
 
 export class Traffic {
