@@ -64,7 +64,7 @@ async function questionsOf(site: Cluster): Promise<string[]> {
 
 /** The manual's block, with this cluster's addresses and files. */
 async function proxyOf(site: Cluster, port: number): Promise<string> {
-  const guide = await readFile(new URL("../docs/reference/link-details.md", import.meta.url), "utf8");
+  const guide = await readFile(new URL("../docs/guide/deployment.md", import.meta.url), "utf8");
   const [, block] = /## Accept links behind a proxy\n.*?```nginx\n(.*?)```/s.exec(guide);
   return block
     .replaceAll(/10\.0\.0\.(\d):7400/g, (_, number) => `127.0.0.1:${site.node(number - 1).http.port}`)

@@ -26,7 +26,7 @@ zones:
   fromNodes: true
 
 storage:
-  # To enlarge volumes that exist, follow docs/reference/deployment-details.md#enlarge-the-volumes.
+  # To enlarge volumes that exist, follow docs/guide/deployment.md#enlarge-the-volumes.
   size: 10Gi
   # The cluster's default class if empty.
   class: ""
@@ -60,7 +60,7 @@ backup:
   # An existing service account for the jobs that back up and restore, if its role gives access to S3.
   serviceAccount: ""
 
-# Brings a lost cluster back from its backups (docs/reference/deployment-details.md#recover-a-lost-cluster). Only with members: 0.
+# Brings a lost cluster back from its backups (docs/guide/deployment.md#recover-a-lost-cluster). Only with members: 0.
 restore:
   # Where they are: s3://BUCKET/FOLDER, with the credentials in backup.secret.
   from: ""

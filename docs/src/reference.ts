@@ -369,8 +369,8 @@ function limitsPage(): string[] {
     "# Limits",
     "This page lists the default limits. You can change some of them with [settings](configuration.md). Limits " +
       "reject only client requests: repairs and data transfers between nodes never drop data because of a " +
-      "limit.\n\nSee [Sizing](../guide/sizing.md) for how much memory and disk a node needs, and [Feature " +
-      "limits](feature-limits.md) for rare cases. Internal limits, such as the pace of repair, are explained in " +
+      "limit.\n\nSee [Sizing](../guide/sizing.md) for how much memory and disk a node needs. Limits that " +
+      "concern one feature are in its guide. Internal limits, such as the pace of repair, are explained in " +
       "[limits.ts](../../packages/core/src/base/limits.ts).",
     ...Object.entries(shownLimits).flatMap(([heading, shown]) => [
       `## ${heading}`,

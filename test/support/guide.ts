@@ -115,21 +115,12 @@ export function expectAsPromised({ output, promised, failed, announced }: Told):
   ).toEqual(announced);
 }
 
-/** The part of a page from this `##` heading to the next. `path` begins below docs/. */
-function sectionOf(path: string, heading: string): string {
-  const parts = readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8").split("\n## ");
-  const section = parts.find((part) => part.startsWith(`${heading}\n`));
-  if (section === undefined) throw new Error(`docs/${path} has no section "${heading}"`);
-  return section;
-}
-
-/** All that the manual does with the Helm chart, in an order in which one release can go through it. */
+/** All that the manual does with the Helm chart. Its order is one in which a single release can go through it. */
 export function helmSteps(): string {
-  return [
-    sectionOf("reference/deployment-details.md", "Try the chart without authentication"),
-    sectionOf("guide/deployment.md", "Kubernetes"),
-    sectionOf("reference/deployment-details.md", "The Helm chart"),
-  ].join("\n");
+  const parts = readFileSync(new URL("../../docs/guide/deployment.md", import.meta.url), "utf8").split("\n## ");
+  const section = parts.find((part) => part.startsWith("Kubernetes\n"));
+  if (section === undefined) throw new Error('docs/guide/deployment.md has no section "Kubernetes"');
+  return section;
 }
 
 interface Block {

@@ -1,4 +1,4 @@
-{{- /* A lost cluster comes back in two steps (docs/reference/deployment-details.md#recover-a-lost-cluster): first the volumes, while there are no members, then the members. */}}
+{{- /* A lost cluster comes back in two steps (docs/guide/deployment.md#recover-a-lost-cluster): first the volumes, while there are no members, then the members. */}}
 {{- if .Values.restore.from }}
 {{- $name := include "kvorum.name" . }}
 {{- if .Values.members }}{{ fail "set members=0 while the volumes are restored: members must not start before" }}{{ end }}

@@ -65,7 +65,7 @@ export interface Page {
 export function pagePaths(checkout = root): string[] {
   const guides = readdirSync(join(checkout, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
-  const details = ["http-details", "inbox", "merging", "testing-details", "tracing"];
+  const details = ["http-details", "merging", "testing-details", "tracing"];
   paths.push(...details.map((name) => `docs/reference/${name}.md`));
   return paths.filter((path) => readFileSync(join(checkout, path), "utf8").includes("```"));
 }

@@ -1,5 +1,5 @@
 /**
- * Who resolved which conflicts: the last decisions in the whole cluster, stored in one document (docs/reference/inbox.md).
+ * Who resolved which conflicts: the last decisions in the whole cluster, stored in one document (docs/guide/console.md).
  */
 import { limits } from "@kvorum/core";
 import { z } from "zod";

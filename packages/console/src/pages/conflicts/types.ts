@@ -1,4 +1,4 @@
-/** The documents of the conflict inbox; docs/reference/inbox.md describes the requests. */
+/** The documents of the conflict inbox; docs/guide/console.md describes the requests. */
 import { letterOf, type Choice, type MergeView } from "@kvorum/core/checks";
 import type { ComponentChildren } from "preact";
 import type { Resolution } from "../../data/decisions.js";

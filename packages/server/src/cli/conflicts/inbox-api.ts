@@ -1,4 +1,4 @@
-/** The conflict inbox over HTTP (docs/reference/inbox.md), as `kvorum resolve` uses it. */
+/** The conflict inbox over HTTP (docs/guide/console.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";

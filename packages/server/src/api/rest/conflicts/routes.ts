@@ -1,6 +1,6 @@
 /**
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
- * (docs/reference/inbox.md).
+ * (docs/guide/console.md).
  */
 import {
   conflictOrders,
