@@ -63,6 +63,7 @@ import { tableHooks } from "../dynamodb/catalog/hooks.js";
 import { activateIndexes } from "../dynamodb/catalog/index-activation.js";
 import { Registry } from "../dynamodb/catalog/registry.js";
 import { logUnprovided } from "../dynamodb/catalog/unprovided.js";
+import type { LogSnapshot } from "@kvorum/store";
 import { FolderSnapshots } from "../backups/node/snapshots.js";
 import { Certificates } from "../network/tls/certificates.js";
 import { Obstacles } from "../network/tcp/obstacles.js";
@@ -126,12 +127,13 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
       );
     // Before the store, which an error would leave open.
     const memberKey = await readMemberKey(folder.path);
+    const snapshotOfLog = (): LogSnapshot => store.snapshot?.() as LogSnapshot;
     const truncations = (): number => store.truncations?.() ?? 0;
     // Before the store, because the snapshots of an earlier process may hold space that the store needs.
-    const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path, truncations) : undefined;
+    const snapshots =
+      config.engine === "log" ? await FolderSnapshots.open(folder.path, snapshotOfLog, truncations) : undefined;
     const store = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
     const { storage, stats, snapshot, releaseCache } = store;
-    if (snapshots !== undefined) snapshots.ofLog = snapshot;
     const parts = {
       storage,
       stats,

@@ -13,7 +13,7 @@ import { StorageError } from "../../src/runtime/storage-error.js";
 import { backupFolder } from "../../src/backups/node/backup-folder.js";
 import { BrokenBackupError, receiveBackup } from "../../src/backups/node/receive-backup.js";
 import { restoreFolder } from "../../src/backups/node/restore-folder.js";
-import { FolderSnapshots } from "../../src/backups/node/snapshots.js";
+import { snapshotsOfStopped } from "../backups/node/stopped-log.js";
 import { fuzz } from "./fuzz.js";
 
 let folder: string;
@@ -25,7 +25,7 @@ beforeAll(async () => {
   const numbers = node.bucket("numbers", { codec: json<number>() });
   for (let i = 0; i < 5; i++) await numbers.put(`k${i}`, i);
   await node.close();
-  const taken = await (await FolderSnapshots.open(join(folder, "data"))).take();
+  const taken = await (await snapshotsOfStopped(join(folder, "data"))).take();
   if (taken.kind !== "snapshot") throw new Error(taken.kind);
   const chunks: Buffer[] = [];
   for await (const chunk of taken.stream as AsyncIterable<Buffer>) chunks.push(chunk);

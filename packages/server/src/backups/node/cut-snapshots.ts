@@ -1,5 +1,5 @@
 /** Keeps the snapshots that this node has taken for cuts (I501), as hard links, until a backup fetches them. */
-import { copyFile, rename, rm, writeFile } from "node:fs/promises";
+import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { limits } from "@kvorum/core";
 import type { LogSnapshot } from "@kvorum/store";
@@ -70,7 +70,7 @@ export class CutSnapshots {
       });
     }
     await writeFile(join(log, MANIFEST), manifest, PRIVATE_FILE);
-    await copyFile(join(this.data, FORMAT_FILE), join(folder, FORMAT_FILE));
+    await linked(this.data, folder, FORMAT_FILE);
   }
 
   #drop(id: number): void {

@@ -9,10 +9,8 @@ import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import type { LogSnapshot } from "@kvorum/store";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
-import { keepOwner } from "../../storage/data-folder/owner.js";
 import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
 import type { Held, Resuming, Snapshot, Snapshots } from "./snapshot-port.js";
-import { backupFolder } from "./backup-folder.js";
 import {
   backupStream,
   ID_BYTES,
@@ -47,8 +45,6 @@ interface Taken {
 
 export class FolderSnapshots implements Snapshots {
   readonly cuts: CutSnapshots;
-  /** Takes a snapshot of the running log. */
-  ofLog: (() => LogSnapshot) | undefined;
   readonly #pieces = new HeldPieces();
   #taken: Taken | undefined;
   #isTaking = false;
@@ -56,6 +52,7 @@ export class FolderSnapshots implements Snapshots {
 
   private constructor(
     readonly data: string,
+    readonly snapshotOfLog: () => LogSnapshot,
     readonly truncations: () => number,
   ) {
     this.cuts = new CutSnapshots(data);
@@ -65,10 +62,14 @@ export class FolderSnapshots implements Snapshots {
    * Deletes the snapshots that an earlier process has left. The caller must have locked the data folder.
    * `truncations` tells how often the running log has cut a file, as it does when the disk is full.
    */
-  static async open(data: string, truncations = (): number => 0): Promise<FolderSnapshots> {
+  static async open(
+    data: string,
+    snapshotOfLog: () => LogSnapshot,
+    truncations = (): number => 0,
+  ): Promise<FolderSnapshots> {
     for (const name of await readdir(data))
       if (/^backup(-\d+)?\.tmp$/.test(name)) await rm(join(data, name), { recursive: true, force: true });
-    return new FolderSnapshots(data, truncations);
+    return new FolderSnapshots(data, snapshotOfLog, truncations);
   }
 
   async take(held?: Held, resuming?: Resuming, cut?: number): ReturnType<Snapshots["take"]> {
@@ -84,8 +85,9 @@ export class FolderSnapshots implements Snapshots {
       const truncations = this.truncations();
       // Reading the identity rebuilds the index of all keys. That is too much for a backup that sends only new bytes.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
-      const id = cut ?? (await this.#copyOrCut(folder));
-      const lengths = id === undefined ? undefined : await this.cuts.move(id, folder, { checksIdentity });
+      // The snapshot consists of hard links. A copy of the open segments could take the last free space of the disk.
+      if (cut === undefined) this.cuts.keep(OWN_CUT, this.snapshotOfLog());
+      const lengths = await this.cuts.move(cut ?? OWN_CUT, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);
       let plan = await this.#plan(files, held, truncations);
       // What was remembered about the pieces may have become wrong meanwhile.
@@ -98,20 +100,6 @@ export class FolderSnapshots implements Snapshots {
       throw error;
     } finally {
       this.#isTaking = false;
-    }
-  }
-
-  /** A full disk has no room for a copy of the open segments. Then this gives the id of a snapshot that consists of links. */
-  async #copyOrCut(folder: string): Promise<number | undefined> {
-    try {
-      await backupFolder(this.data, folder);
-      keepOwner(folder);
-      return undefined;
-    } catch (error) {
-      const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-      if (code !== "ENOSPC" || this.ofLog === undefined) throw error;
-      this.cuts.keep(OWN_CUT, this.ofLog());
-      return OWN_CUT;
     }
   }
 
@@ -164,12 +152,12 @@ export class FolderSnapshots implements Snapshots {
 }
 
 /** FORMAT comes last: without it, the received folder does not count as a backup. */
-async function filesOf(folder: string, lengths?: ReadonlyMap<string, number>): Promise<readonly BackupFile[]> {
+async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Promise<readonly BackupFile[]> {
   const names = (await readdir(join(folder, LOG_FOLDER))).toSorted();
   const files: BackupFile[] = [];
   for (const name of [...names.map((each) => `${LOG_FOLDER}/${each}`), FORMAT_FILE]) {
     const path = join(folder, name);
-    const bytes = Math.min((await stat(path)).size, lengths?.get(basename(name)) ?? Infinity);
+    const bytes = Math.min((await stat(path)).size, lengths.get(basename(name)) ?? Infinity);
     const index = name.replace(/\.log$/, ".idx");
     const isClosed = index.endsWith(".idx") && names.includes(basename(index));
     files.push({ name, path, bytes, id: isClosed ? await idOf(name, bytes, join(folder, index)) : undefined });

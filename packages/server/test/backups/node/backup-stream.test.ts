@@ -2,7 +2,7 @@
  * A backup that is sent as a stream arrives unchanged. If the stream is incomplete, changed, or names files outside of
  * the folder, nothing remains on disk.
  */
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -10,7 +10,7 @@ import { Rng } from "@kvorum/core";
 import { json, open, resolvers } from "kvorum";
 import { checkFolder } from "../../../src/storage/offline/check-folder.js";
 import { receiveBackup } from "../../../src/backups/node/receive-backup.js";
-import { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
+import { snapshotsOfStopped } from "./stopped-log.js";
 
 const KEYS = 40;
 let folder: string;
@@ -22,10 +22,13 @@ beforeAll(async () => {
   const numbers = node.bucket("numbers", { codec: json<number>(), resolve: resolvers.max<number>() });
   for (let i = 0; i < KEYS; i++) await numbers.put(`k${i}`, i);
   await node.close();
-  const snapshots = await FolderSnapshots.open(join(folder, "data"));
+  const snapshots = await snapshotsOfStopped(join(folder, "data"));
   const taken = await snapshots.take();
   if (taken.kind !== "snapshot") throw new Error(taken.kind);
   expect(await snapshots.take()).toEqual({ kind: "busy" });
+  // A copy of a segment could take the last free space of the disk.
+  for (const name of await readdir(join(folder, "data/backup.tmp/log")))
+    if (name !== "MANIFEST") expect((await stat(join(folder, "data/backup.tmp/log", name))).nlink, name).toBe(2);
   const chunks: Buffer[] = [];
   for await (const chunk of taken.stream as AsyncIterable<Buffer>) chunks.push(chunk);
   await taken.discard();

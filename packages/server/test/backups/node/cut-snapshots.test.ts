@@ -35,7 +35,7 @@ it.each(Array.from({ length: count(1, 30) }, (_, at) => 53 + at))(
       secret: new Uint8Array(32),
     };
     log.apply({ meta: [encodeIdentity(primitives, identity)] }, () => {});
-    const snapshots = await FolderSnapshots.open(data.path);
+    const snapshots = await FolderSnapshots.open(data.path, () => log.snapshot());
     const durable = new Map<number, string>();
     const expected: Map<number, string>[] = [];
     for (let n = 1; expected.length <= limits.backupCutsMax; n++) {

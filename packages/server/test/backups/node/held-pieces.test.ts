@@ -15,7 +15,8 @@ import type { BackupStore } from "../../../src/backups/cluster/store.js";
 import type { BackupSource, TakenBackup } from "../../../src/backups/cluster/take-backup.js";
 import { createPrimitives, ownerOf } from "../../../src/storage/offline/log-folder.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
-import { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
+import type { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
+import { snapshotsOfStopped } from "./stopped-log.js";
 import { memberOf, MemoryStore, takeCutBackup } from "../cluster/memory-place.js";
 
 /** The manifest does not name it, so its bytes may be anything. */
@@ -34,7 +35,7 @@ beforeEach(async () => {
   cluster = (await ownerOf(join(data, "log"), await createPrimitives()))?.cluster as string;
   store = new MemoryStore();
   truncations = 0;
-  snapshots = await FolderSnapshots.open(data, () => truncations);
+  snapshots = await snapshotsOfStopped(data, () => truncations);
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
@@ -76,7 +77,7 @@ it.each([
   await append("bbb");
   expect([await backUp(), await backUp()]).toEqual([3, 0].map((bytes) => [bytes, "aaabbb"]));
   await write(text);
-  snapshots = await FolderSnapshots.open(data);
+  snapshots = await snapshotsOfStopped(data);
   expect(await backUp()).toEqual([sent, text]);
 });
 

@@ -10,14 +10,15 @@ import { HttpClient } from "../../../src/rest-client/http-client.js";
 import type { Snapshot } from "../../../src/backups/node/snapshot-port.js";
 import { open } from "../../../src/runtime/open.js";
 import { wholeOf } from "../../../src/backups/node/read-backup.js";
-import { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
+import type { FolderSnapshots } from "../../../src/backups/node/snapshots.js";
+import { snapshotsOfStopped } from "./stopped-log.js";
 
 let data: string;
 let snapshots: FolderSnapshots;
 beforeAll(async () => {
   data = await mkdtemp(join(tmpdir(), "kvorum-resume-"));
   await (await open({ data, name: "n1" })).close();
-  snapshots = await FolderSnapshots.open(data);
+  snapshots = await snapshotsOfStopped(data);
 });
 afterEach(() => vi.useRealTimers());
 afterAll(() => rm(data, { recursive: true, force: true }));
