@@ -79,8 +79,12 @@ test("after its token is revoked or has expired, the console says so and waits q
 
   await page.reload();
   await signIn(page, await createToken("brief", { ttl: 2 }));
-  // On a slow machine it has expired before its first use. The error for that says "expired" too.
-  await page.getByText("expired").waitFor();
+  // The page reloads twice, and still tells of the first token until then. On a slow machine, the new token has
+  // expired before its first use instead, and the form shows an error that says "expired" too.
+  await page.waitForFunction(
+    () => sessionStorage.getItem("kvorum-token-ended") === "brief" || document.querySelector(".sign-in [role=alert]"),
+  );
+  await page.getByText("expired").last().waitFor();
   await expectQuiet(page);
 });
 

@@ -10,6 +10,8 @@ const errors = {
 
 export function SignIn() {
   const why = tokenWanted.value;
+  // The reload would erase whatever was typed into the form.
+  if (why === "reloading") return <p role="status">Your token is no longer valid. Reload the page to sign in.</p>;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const token = new FormData(event.currentTarget as HTMLFormElement).get("token");

@@ -14,10 +14,12 @@ export const tokenName = sessionStorage.getItem(STORED.name) ?? "";
 /** The name of the token that has expired or was revoked in this tab, until another is entered. */
 const endedName = sessionStorage.getItem(STORED.ended);
 
-/** Why the shell asks for a token. `ended` is about one that had worked, and the last three about one that was just typed. */
-export const tokenWanted = signal<"missing" | "ended" | "refused" | "malformed" | "unchecked" | undefined>(
-  endedName === null ? undefined : "ended",
-);
+/**
+ * Why the shell asks for a token. If a token that had worked is rejected, the page is first `reloading`, and then says
+ * that the token has `ended`. The last three are about a token that was just typed.
+ */
+type TokenWanted = "missing" | "reloading" | "ended" | "refused" | "malformed" | "unchecked";
+export const tokenWanted = signal<TokenWanted | undefined>(endedName === null ? undefined : "ended");
 export const needsToken = computed(() => tokenWanted.value !== undefined);
 
 /** Begins the names of what this browser keeps for the token with this name, such as drafts. */
@@ -44,7 +46,7 @@ export function signOut(): void {
 /** Takes note of the status of a response. */
 export function noteResponse(status: number): void {
   if (status !== 401 || needsToken.peek()) return;
-  tokenWanted.value = token === "" ? "missing" : "ended";
+  tokenWanted.value = token === "" ? "missing" : "reloading";
   if (token !== "") startAnew({ [STORED.ended]: tokenName }, null);
 }
 
