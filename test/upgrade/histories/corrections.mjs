@@ -1,8 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
-
-const asConflicts = (reading) =>
-  JSON.parse(JSON.stringify(reading).replaceAll('"kind":"unknown"', '"kind":"conflict"'));
-
 /** The releases whose readings `takeOutRacedDelete` corrects. */
 export const BEFORE_04 = ["cddfcbf4", "e7eaa80e"];
 
@@ -31,15 +26,6 @@ export const corrections = [
     what: "A move in a list was dropped beside a write without a context.",
     applies: ({ bucket, key }) => bucket === "by" && key === "k5",
   },
-  ...["cddfcbf4", "e7eaa80e", "4c1a4222", "0.5.0", "0.6.0"].map((release) => ({
-    release,
-    what: "The conflict of two counters that were each created after a delete had the kind `unknown`.",
-    applies: ({ bucket, key }, then, now) =>
-      bucket.startsWith("sum") &&
-      key === "k2" &&
-      !isDeepStrictEqual(then, now) &&
-      isDeepStrictEqual(asConflicts(then), now),
-  })),
 ];
 
 /**

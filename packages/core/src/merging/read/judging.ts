@@ -191,7 +191,7 @@ export class Judge {
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
-    if (old === undefined && (isInUnseenCreation(side, other) || hasRemoved(side, other))) return "changed";
+    if (old === undefined && (isInUnseenCreation(this.path, side, other) || hasRemoved(side, other))) return "changed";
     // The ancestor's value is not known here, but two cases still show that `side` has changed the path. Either the
     // path was in conflict in the ancestor (`old` is "open"), or the ancestor's digest matches no version's present
     // value ("other").
@@ -221,8 +221,15 @@ function hasNeverHad({ at, version: { clock } }: Side, other: Side): boolean {
   return birth !== undefined && !birth.some((dot) => clock.covers(dot)) && !mayBeShortened(clock);
 }
 
-/** Whether `side` has its value from a write that `other` has not seen, and that has created an enclosing object or list. */
-function isInUnseenCreation({ at: { value, entry } }: Side, other: Side): boolean {
+/**
+ * Whether `side` has its value from a write that `other` has not seen, and that has created an enclosing object or
+ * list. The creation of the whole document does not count: the document that was deleted before may have had the same
+ * value here.
+ */
+function isInUnseenCreation(path: MergePath, { at: { value, entry }, index }: Side, other: Side): boolean {
+  let root = path;
+  while (root.way !== undefined) root = root.way.parent;
+  if (root.sides.some((side) => side.index === index && side.at.entry === entry)) return false;
   const isCreation = entry.isExact && entry.earlier[0]?.kept.kind === "absent";
   return value !== undefined && isCreation && !coversAll(other.version.clock, entry.marks);
 }
