@@ -182,11 +182,6 @@ export const excuses = {
     "A change that restores the common ancestor's value may be treated as no change",
     "A merge drops a change that restored an ancestor's value, or is wrong at that path afterwards.",
   ),
-  "object-recreated": finding(
-    "merging",
-    "If an object is removed and then created again",
-    "A merge keeps a member that one writer has changed, while another has removed its object and created it again.",
-  ),
   "same-value-replaced": finding(
     "documents",
     "a concurrent writer had read that same value",

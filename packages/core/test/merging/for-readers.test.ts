@@ -1,11 +1,11 @@
 /** What readers get of change records merges as the stored records do, and tells of no earlier value (I1775). */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { versionsForReaders } from "../../src/merging/copies/for-readers.js";
 import { hiddenToken } from "../../src/merging/record/trail.js";
 import type { ChangesSetting } from "../../src/merging/values/rules.js";
 import { count } from "../counts.js";
 import { playHistory } from "./random-documents.js";
-import type { Site } from "./sites.js";
+import { meet, sites, type Site } from "./sites.js";
 import { hashing, textOf, type Read } from "./support.js";
 
 const SEEDS = Array.from({ length: count(60, 5_000) }, (_, at) => at + 1);
@@ -39,6 +39,42 @@ it("histories give the same values and conflicts as with all earlier values, apa
     (seed) => looks(seed, undefined, given) !== looks(seed, "values", (site) => site.read()),
   );
   expect(differing.length / SEEDS.length).toBeLessThanOrEqual(0.002);
+});
+
+describe.each<[string, (members: object) => object, string]>([
+  ["a member", (members) => ({ object: members }), "/object/old"],
+  ["the object around a member", (members) => ({ object: { inner: members } }), "/object/inner/old"],
+  ["an element", (members) => ({ list: [{ id: "a" }, { id: "b", ...members }] }), "/list/id=b/old"],
+])("if %s is removed, and created again by a writer that was not told the removed name", (_, documentWith, path) => {
+  function raced(members: object): Site {
+    const [a, b] = sites(documentWith({ old: 1, other: 1 }));
+    a.update((value) => value.list?.pop() ?? delete value.object);
+    a.put(documentWith({ fresh: 1 }), given(a));
+    b.save(documentWith(members));
+    return meet(a, b);
+  }
+
+  it("a concurrent change of an old member is a conflict", () => {
+    const site = raced({ old: 2, other: 1 });
+    expect(site.questions).toEqual({ [path]: [undefined, 2] });
+    expect(site.value).toEqual(documentWith({ fresh: 1, old: 2 }));
+  });
+
+  it("that is so also after the new object has been merged with other changes of it", () => {
+    const [a, b, c] = sites(documentWith({ old: 1 }));
+    a.update((value) => value.list?.pop() ?? delete value.object);
+    a.put(documentWith({ fresh: 1, gone: 1 }), given(a));
+    c.learn(a).put({ ...documentWith({ fresh: 2, gone: 1 }), note: 1 }, given(c));
+    a.put(documentWith({ fresh: 1 }), given(a));
+    a.learn(c).put({ ...a.value, note: 2 }, given(a));
+    a.put({ ...a.value, note: 3 }, given(a));
+    expect(meet(a, b.save(documentWith({ old: 2 }))).questions).toEqual({ [path]: [undefined, 2] });
+  });
+
+  it("a concurrent new member is kept, and the old ones stay removed", () => {
+    const site = raced({ old: 1, other: 1, added: 1 });
+    expect([site.value, site.questions]).toEqual([documentWith({ fresh: 1, added: 1 }), {}]);
+  });
 });
 
 it.each([undefined, "values"] as const)(

@@ -26,8 +26,6 @@ export class MergeOracle {
   readonly counts = { merges: 0, needless: 0, ancestors: 0 };
   /** For each write, itself and all that it has seen. */
   readonly #pasts: Writes[] = [];
-  /** For each write, the paths of its document. */
-  readonly #paths: string[][] = [];
   readonly #sum = new SumHistory();
   readonly #history = new PathHistory();
   /** Paths at which the history no longer tells what a merge must show, because an exception has applied there. */
@@ -51,7 +49,6 @@ export class MergeOracle {
     this.#pasts.push(past | (1n << BigInt(write)));
     const before = leavesOf(merge?.value);
     const after = leavesOf(document);
-    this.#paths.push([...after.keys()]);
     const open = merge?.open.filter(({ order }) => order === undefined) ?? [];
     for (const path of new Set([...this.#history.paths, ...after.keys()])) {
       const isDecided = open.some((each) => isWithin(path, each.path)) && this.#history.heads(path, past).length > 0;
@@ -95,8 +92,6 @@ export class MergeOracle {
     let excuse = this.#excuseAt(path) || (this.#isRuledAgain(path, heads, value, read) && "rule-forgets-losers");
     if (excuse === false && this.#isRightWithoutRestored(path, heads, value, read))
       this.#excused.set(path, (excuse = "value-restored"));
-    if (excuse === false && lost.every((head) => this.#isObjectRecreated(path, head, read)))
-      this.#excused.set(path, (excuse = "object-recreated"));
     const wanted = heads.map((head) => `${String(head.value)} by ${head.write}`).join(", ");
     const what = `the merge of ${read.join()} has ${String(value)} at ${path}, after ${wanted}`;
     this.report("no-change-is-lost", what, excuse);
@@ -106,13 +101,6 @@ export class MergeOracle {
   #isRuledAgain(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {
     if (!mayBeRuled(path, heads, value) || !valuesOf(this.#history.of(path)).has(value)) return false;
     return read.some((write) => this.#history.heads(path, this.#pastOf([write])).length > 1);
-  }
-
-  /** Whether the change has removed the object around the path, and a later write has created that object again. */
-  #isObjectRecreated(path: string, head: Change, read: readonly number[]): boolean {
-    const object = path.slice(0, path.lastIndexOf("/"));
-    const hasObject = (write: number): boolean => this.#paths[write]?.some((each) => isWithin(each, object)) === true;
-    return !hasObject(head.write) && read.some((write) => has(this.#pastOf([write]), head.write) && hasObject(write));
   }
 
   #isRightWithoutRestored(path: string, heads: readonly Change[], value: unknown, read: readonly number[]): boolean {

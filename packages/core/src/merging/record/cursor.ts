@@ -107,7 +107,10 @@ export class Cursor {
     const own = this.node?.entry;
     const { entry, removals, gone } = this.above;
     if (own === undefined) return gone === undefined ? this.above : { entry, removals };
-    const all = unionOf([removals, own.removals]);
+    // If the parent no longer lists its removed children, this value may have been removed and created again. Its
+    // creation then stands for the removal of the members that it had before.
+    const recreation = gone === undefined ? NO_MARKS : (birthOf(own) ?? own.marks);
+    const all = unionOf([removals, own.removals, recreation]);
     if (own.isShallow !== true) return { entry: own, removals: all };
     return { entry: own, removals: unionOf([removals, own.marks]), gone: all };
   }
