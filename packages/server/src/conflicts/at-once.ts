@@ -1,9 +1,13 @@
-/** Works on many keys: enough at the same time to keep the disks busy, few enough to leave room for clients. */
+/**
+ * Works on many keys with limited concurrency: enough at once to keep the disks busy, and few enough to leave capacity
+ * for clients.
+ */
 const AT_ONCE = 16;
 
 /**
- * The results in the order of `items`. After a failure no further work begins, and the first error is thrown when the
- * running work has ended. Otherwise writes would go on after their request's answer, and could overtake its retry.
+ * Runs `work` for each item, at most `atOnce` at a time, and returns the results in the order of `items`. After a
+ * failure no further work begins, and the first error is thrown only when the running work has ended. Otherwise writes
+ * would go on after their request's response, and could race with its retry.
  */
 export async function eachOf<T, R>(items: readonly T[], work: (item: T) => Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
   const results: R[] = [];

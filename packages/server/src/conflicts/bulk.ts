@@ -1,6 +1,6 @@
 /**
- * Applies a rule to many conflicts, one page of keys at a time, and undoes that. Each key is resolved in the same way
- * as by a person.
+ * Resolves many conflicts by one rule, such as `newest`, a page of keys at a time, and undoes such a run. Each key is
+ * resolved in the same way as by a person.
  */
 import { createHash, randomUUID } from "node:crypto";
 import { compareAge, formatDot, limits, live, versionsOf, type ConflictViews, type Sibling } from "@kvorum/core";
@@ -18,14 +18,14 @@ import { ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
 
-/** A key as a dry run has shown it. */
+/** A key from the results of a dry run. `seen` is the fingerprint of what the dry run showed for it. */
 export interface Previewed extends Name {
   readonly seen: string;
 }
 
 export interface BulkOrder {
   readonly rule: Rule;
-  /** Exactly these keys, in the place of a page of the list. */
+  /** If set, exactly these keys from a dry run are resolved, instead of a page of the list of conflicts. */
   readonly previewed: readonly Previewed[] | undefined;
   readonly bucket: string | undefined;
   readonly ageMs: number;
@@ -33,7 +33,9 @@ export interface BulkOrder {
   readonly limit: number;
   readonly cursor: string | undefined;
   readonly dryRun: boolean;
-  /** The id that the first page gave; undefined for the first page. */
+  /**
+   * The ID that groups all pages of one run of a rule. The first page leaves it undefined, and gets it in its result.
+   */
   readonly batch: string | undefined;
   readonly by: string | undefined;
 }
@@ -41,23 +43,26 @@ export interface BulkOrder {
 export interface BulkResult extends Name {
   readonly versions: number;
   readonly outcome: "resolved" | "skipped" | "failed";
-  /** Set if the key was skipped or failed. */
+  /** The reason, if the key was skipped or failed. */
   readonly why?: string;
   readonly decided?: WriteBack;
-  /** In the place of `decided`, when the page has too many bytes of values. */
+  /** Set instead of `decided` if the page's results already hold too many bytes of values. */
   readonly omitted?: true;
-  /** In a dry run: stands for the versions and for `decided`. */
+  /** In a dry run: a fingerprint of the versions and of `decided`. The real run skips the key if that has changed. */
   readonly seen?: string;
 }
 
 export interface BulkPage {
-  /** Null for a dry run. */
+  /** The ID of this run of the rule, by which it can be continued or undone. Null for a dry run. */
   readonly batch: string | null;
   readonly results: readonly BulkResult[];
   readonly cursor: string | null;
 }
 
-/** A key that a rule resolved or may have resolved, the id of that decision, and an item's sort key. */
+/**
+ * A key that a rule has resolved, or may have resolved, with the ID of that resolution. An item of an ordered bucket
+ * also has its sort key.
+ */
 type Done = readonly [bucket: string, key: string, resolution: string, ...sort: string[]];
 
 const doneKind: DocumentKind<readonly Done[]> = {
@@ -113,7 +118,8 @@ async function one(
       return { ...result, outcome: "skipped", why: "it has changed since the preview" };
     }
     if (dryRun) {
-      // A merge may be too large for an item. The preview must fail where the run would.
+      // The merged value may not be a valid item of its table, for example because it is too large. The dry run checks
+      // that too, so that it fails where the real run would.
       const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
         await keys.compute(ITEM_WRITE, {
@@ -135,7 +141,8 @@ async function one(
       by,
       batch,
     }).catch((error: unknown) => {
-      // The write may stand, so the rule's undo must look at this key. It leaves the key alone if the write is not there.
+      // The write may have taken effect, so the key is recorded for the rule's undo. If it has not, the undo leaves the
+      // key alone.
       if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
       throw error;
     });
@@ -147,7 +154,10 @@ async function one(
   }
 }
 
-/** Includes the result, because the bucket's rules may change between a preview and its run (I296). */
+/**
+ * A hash of a key's versions and of the value that the rule makes of them. The value is included because the bucket's
+ * merge rules may change between a dry run and the real one (I296).
+ */
 function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
   const dots = versions.map(({ dot }) => formatDot(dot));
   return createHash("sha256")
@@ -156,10 +166,16 @@ function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
     .slice(0, 22);
 }
 
-/** So many keys or items fit into one value, even if JSON takes six bytes for each of their bytes. */
+/**
+ * How many resolved keys, or items with sort keys, one document lists. So many fit into one value, even if JSON escapes
+ * each byte of their names with six.
+ */
 const DONE_PER_DOCUMENT = { keys: 128, items: 24 };
 
-/** The keys that each page has resolved are stored in documents of their own, so that no document becomes large. */
+/**
+ * Records the keys that one page has resolved, for undo, and updates the rule's entry in the history. The keys go into
+ * numbered documents of their own, so that no document becomes large.
+ */
 async function recordPage(
   keys: NodeKeys,
   { id, rule, bucket, by }: { id: string; rule: Rule; bucket: string | null; by: string | null },
@@ -167,7 +183,8 @@ async function recordPage(
 ): Promise<void> {
   const known = (await readHistory(keys)).find((each) => each.id === id);
   let pages = known?.pages ?? 0;
-  // Later decisions may have pushed the rule out of the history.
+  // The history keeps only the latest entries, so it may have lost the rule's count of documents. This skips those that
+  // exist, so as not to overwrite them.
   while ((await readPage(keys, id, pages)).length > 0) pages++;
   const size = DONE_PER_DOCUMENT[done.some((each) => each.length > 3) ? "items" : "keys"];
   for (let from = 0; from < done.length; from += size) {
@@ -193,7 +210,7 @@ async function recordPage(
 
 export interface UndonePage {
   readonly undone: number;
-  /** The number of keys that were written since, and so were not changed back. */
+  /** The number of keys that were left as they are, because they were written after the rule had resolved them. */
   readonly changed: number;
   readonly cursor: string | null;
 }
@@ -209,7 +226,10 @@ export async function undoRule(
   return await afterChanges(state, undoPage(keys, id, done, next.length === 0 ? null : String(page + 1), by));
 }
 
-/** `cursor`: null for the last page, after which the history shows the rule as undone. */
+/**
+ * Undoes the resolutions in `done`. `cursor` is null for the last page, after which the history shows the rule as
+ * undone.
+ */
 async function undoPage(
   keys: NodeKeys,
   id: string,

@@ -1,4 +1,7 @@
-/** The work of the inbox whose time grows with the values. Results are bytes or short, so that the node need not take them apart. */
+/**
+ * The inbox's computations whose time grows with the size of the values, and which therefore run in a worker process if
+ * they are large. Their results are bytes or small objects, so that the node's own process need not parse them.
+ */
 import {
   areCarried,
   historiesOf,
@@ -24,7 +27,7 @@ import { decide, type Undecided, type Way } from "./rules.js";
 import { asItemWrite } from "./table-items.js";
 
 interface Versions {
-  /** The oldest first. */
+  /** The key's versions, oldest first. */
   readonly versions: readonly Sibling[];
 }
 
@@ -34,10 +37,13 @@ interface Conflict extends Versions {
 
 const weightOf = ({ versions }: Versions): number => weightOfVersions(versions);
 
-/** A view names each part by its whole path, so it can be far larger than the versions. */
+/**
+ * Estimates the cost of building a merge view. It is a multiple of the versions' own weight, because a view names each
+ * part by its whole path, and so can be far larger than they are.
+ */
 export const weightOfView = (conflict: Versions): number => 3 * weightOf(conflict);
 
-/** A `MergeView` as JSON; undefined if there is none, or if it is too large. */
+/** Builds the `MergeView` of a conflict, as JSON. Undefined if the versions have none, or if it is too large. */
 export const VIEW: Computation<Conflict, Uint8Array | undefined> = {
   name: "view",
   weightOf: weightOfView,
@@ -53,7 +59,10 @@ export const QUESTIONS: Computation<Conflict, number | null> = {
   run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
 };
 
-/** For each version, its changes as JSON. Undefined for a delete, and if they are too large. */
+/**
+ * For each version, what it has changed concurrently with a delete, as JSON. Undefined for the delete itself, and for
+ * changes that are too large.
+ */
 export const RACED_EDITS: Computation<Conflict, readonly (Uint8Array | undefined)[]> = {
   name: "changes beside a delete",
   weightOf: weightOfView,
@@ -81,7 +90,10 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
   run: ({ versions, rules, way }, primitives) => ok(decide(mergerWith(rules, primitives), way, versions)),
 };
 
-/** Under another name, so that it does not run in the worker for which patches wait. */
+/**
+ * Computes the change record of a resolution. This is `RECORD_CHANGES` under another name, so that it does not run in
+ * the worker process for which patches wait.
+ */
 export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 
 export const ITEM_WRITE: Computation<

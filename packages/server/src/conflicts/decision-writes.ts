@@ -1,4 +1,7 @@
-/** What writing a decision and undoing it share. Their writes have names, by which their versions are recognised later. */
+/**
+ * What writing a resolution (a *decision*) and undoing it have in common. Their writes have idempotency keys that are
+ * derived from the resolution's ID, by which their versions are recognized later.
+ */
 import { conflictStory, peekContext, type KeyState, type Sibling } from "@kvorum/core";
 import type { ShownVersion } from "@kvorum/core/checks";
 import { valueDocument } from "../values/value-document.js";
@@ -9,12 +12,18 @@ export function decisionWrite(resolution: string): string {
   return `resolve ${resolution}`;
 }
 
-/** `at`: the place of the restored version among those that the decision replaced. */
+/**
+ * The idempotency key with which an undo restores one version. `at` is that version's index among those that the
+ * resolution replaced.
+ */
 export function undoWrite(resolution: string, at: number): string {
   return `undo ${resolution} ${at}`;
 }
 
-/** Returns a function that tells which of the writes with these names made a version; undefined if none did. */
+/**
+ * Returns a function that tells which of the idempotency keys in `writes` created a version: its index, or undefined if
+ * none did.
+ */
 export function writeAmong(
   keys: NodeKeys,
   name: Name,
@@ -29,7 +38,11 @@ export function writeAmong(
   return ({ operation }) => operation && places.get(hex(operation.id));
 }
 
-/** `leftWith`: the context that a write of a document has returned, in base64url. Its versions may have no names. */
+/**
+ * Returns a test for whether a version was created by one of the idempotency keys in `writes`, or is covered by
+ * `leftWith`. That is the context, in base64url, which the write of a document has returned. It is needed because such
+ * a write's versions may carry no idempotency key.
+ */
 export function isWrittenBy(
   keys: NodeKeys,
   name: Name,
@@ -43,9 +56,9 @@ export function isWrittenBy(
 }
 
 /**
- * The versions of a read that a context covers, the oldest first. The read has left out those that had expired; the
- * others count also if they have expired since, so that each keeps its place.
- * @throws NodeFailure if the context is invalid
+ * The versions of `state` that `context` covers, oldest first: those that the reader was shown. Versions that have
+ * expired since `state` was read still count, so that each version keeps its index. @throws NodeFailure if the context
+ * is invalid
  */
 export function shownIn(keys: NodeKeys, bucket: string, state: KeyState, context: Uint8Array): readonly Sibling[] {
   if (context.length === 0) return [];
@@ -62,12 +75,18 @@ export function shownVersion({ value, contentType, expiresAtMs, deleted }: Sibli
   return { ...valueDocument(value), contentType, expires: expiresAtMs, deleted };
 }
 
-/** `expires`: milliseconds since the epoch; null: never; undefined: by the TTL of the bucket. */
+/**
+ * Turns an expiry into the fields of a write. `expires` is in milliseconds since the epoch; null means never, and
+ * undefined applies the bucket's TTL.
+ */
 export function expiring(expires: number | null | undefined): Pick<KeyWrite, "ttlSeconds" | "expiresAtMs"> {
   return expires === null ? { ttlSeconds: 0 } : { expiresAtMs: expires };
 }
 
-/** Runs a step after the request may have changed a key. If it fails, the effect is "unknown", and `state` says what stands. */
+/**
+ * Awaits a step that comes after the request may have changed a key. If it fails, the error gets the effect `unknown`,
+ * and its message begins with `state`, which says what has been done so far.
+ */
 export async function afterChanges<T>(state: string, step: Promise<T>): Promise<T> {
   try {
     return await step;
@@ -78,7 +97,10 @@ export async function afterChanges<T>(state: string, step: Promise<T>): Promise<
   }
 }
 
-/** Runs a step before the key itself is written. If it fails, the key is unchanged, so the effect is "none". */
+/**
+ * Awaits a step that comes before the key itself is written. If it fails, the key is unchanged, so the error gets the
+ * effect `none`.
+ */
 export async function unharmed<T>(step: Promise<T>): Promise<T> {
   try {
     return await step;

@@ -8,7 +8,7 @@ const KEYS_AT_A_TIME = 500;
 
 export interface EmptiedPage {
   readonly deleted: number;
-  /** Keys that could not be deleted: too few replicas answered. */
+  /** The number of keys whose delete failed, for example because too few replicas responded. */
   readonly failed: number;
   readonly cursor: string | null;
 }

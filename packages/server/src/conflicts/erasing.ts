@@ -1,16 +1,25 @@
-/** Removes what the inbox keeps about keys that were purged, or deleted with their bucket. */
+/**
+ * Erases what the inbox keeps about keys that were purged, or deleted with their bucket: their resolutions, their
+ * notes, and the old versions that are kept for undo.
+ */
 import { limits, type Purged } from "@kvorum/core";
 import { forgetDecisions } from "./history.js";
 import { dropRecord, namesWithRecords } from "./key-record.js";
 import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { isEmptyNote, namedBy, readNotes, setNote } from "./notes.js";
 
-/** The replicas remove the bucket's records for undo. */
+/**
+ * Removes a deleted bucket's keys from the history and the notes. Their records for undo are not touched here, because
+ * the replicas remove those themselves.
+ */
 export function forgetBucket(keys: NodeKeys, bucket: string): Promise<void> {
   return forget(keys, (name) => name.bucket === bucket);
 }
 
-/** Handles the purges that arrive while it is busy together, because all of them change the same two documents. */
+/**
+ * Erases the inbox's data about purged keys. Purges that arrive while it is busy are handled together, because all of
+ * them change the same two documents: the history and the notes.
+ */
 export class PurgedKeys {
   #waiting: Purged[] = [];
   #isBusy = false;
@@ -24,7 +33,7 @@ export class PurgedKeys {
     this.#waiting.push(purged);
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // The node is in the middle of a write.
+    // The work starts in a later turn of the event loop, because the node calls `add` in the middle of a write.
     setImmediate(() => void this.#work());
   }
 
@@ -37,7 +46,8 @@ export class PurgedKeys {
 async function erase(keys: NodeKeys, purges: readonly Purged[]): Promise<void> {
   const ofKeys = new Map(purges.filter(({ isPrefix }) => !isPrefix).map((each) => [nameOf(each), each]));
   const ofPrefixes = purges.filter(({ isPrefix }) => isPrefix);
-  // A node that was down learns of a purge late, when the key may have a new life.
+  // Only data from before the purge is erased, with a margin for clock skew. A node that was down learns of a purge
+  // late, and the key may have been written and resolved again by then.
   const isErased = (name: Name, atMs: number): boolean =>
     [ofKeys.get(nameOf(name)), ...ofPrefixes.filter((each) => hasPrefix(name, each))].some(
       (each) => each !== undefined && atMs <= each.atMs + limits.clockSkewMaxMs,
@@ -51,7 +61,7 @@ function hasPrefix({ bucket, key }: Name, prefix: Purged): boolean {
   return bucket === prefix.bucket && key.startsWith(prefix.key);
 }
 
-/** Removes keys from the two documents that concern all buckets. */
+/** Removes the erased keys from the two documents that all buckets share: the history of resolutions, and the notes. */
 async function forget(keys: NodeKeys, isErased: (name: Name, atMs: number) => boolean): Promise<void> {
   await forgetDecisions(
     keys,

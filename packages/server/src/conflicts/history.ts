@@ -6,7 +6,10 @@ import { z } from "zod";
 import { nameOf, type NodeKeys } from "./node-keys.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 
-/** Release 0.1 discards a history in which `rule` has another value, so later rules are stored as `laterRule`. */
+/**
+ * The rules that release 0.1 knows. It discards a history whose field `rule` has any other value, so newer rules are
+ * stored in `laterRule`.
+ */
 const firstRules = ["newest", "union", "higher"] as const;
 export const rules = ["merge", ...firstRules] as const;
 /** The rules by which many conflicts can be resolved at once. */
@@ -17,32 +20,35 @@ export interface Undone {
   readonly by: string | null;
 }
 
-/** One decision: of a person about a key, or of a rule about many keys. */
+/** One entry of the history: a person's resolution of one key, or a rule's resolution of many. */
 export interface Resolution {
   readonly id: string;
-  /** Milliseconds since the epoch. */
+  /** When it was made, in milliseconds since the epoch. */
   readonly at: number;
   readonly by: string | null;
   /** Null if the rule was applied to all buckets. */
   readonly bucket: string | null;
   /** Null if a rule resolved many keys. */
   readonly key: string | null;
-  /** Of an item in an ordered bucket. */
+  /** The sort key, if the resolved key is an item of an ordered bucket. */
   readonly sort?: string | undefined;
-  /** In words: `took version B`. */
+  /** How the conflict was resolved, in words for people, such as "took version B". */
   readonly how: string;
   readonly rule: (typeof firstRules)[number] | null;
   readonly laterRule?: string | undefined;
-  /** The id of the rule's entry that this decision belongs to. */
+  /** If a rule made this resolution, the ID of the entry for that rule's whole run. Otherwise null. */
   readonly batch: string | null;
-  /** Versions that were replaced. */
+  /** The number of versions that the resolution replaced. */
   readonly versions: number;
-  /** The number of keys that a rule has resolved; 1 for a person's decision. */
+  /** The number of keys that a rule has resolved; 1 for a person's resolution. */
   readonly count: number;
-  /** The number of documents that list these keys; 0 for a person's decision. */
+  /** The number of documents that list a rule's resolved keys (bulk.ts); 0 for a person's resolution. */
   readonly pages: number;
   readonly undone: Undone | null;
-  /** The key was also written by a client that the decision had not seen. An undo would lose that write (I1756). */
+  /**
+   * Set if a client had written the key after the versions were shown, so that its write is concurrent with the
+   * resolution. Such a resolution cannot be undone, because an undo would lose that write (I1756).
+   */
   readonly wasConcurrent?: true | undefined;
 }
 
@@ -71,15 +77,20 @@ export function storedRule(rule: Rule | undefined): Pick<Resolution, "rule" | "l
   return rule === "merge" ? { rule: null, laterRule: rule } : { rule: rule ?? null };
 }
 
-/** How long a decision can be undone and appears in the key's history. */
+/** How long a resolution can be undone and appears in the key's history: 30 days. */
 export const KEPT_SECONDS = 30 * 24 * 3600;
 
 export interface HistoryLine extends Resolution {
-  /** Nothing in the history forbids an undo. A write that was no decision may still do so. */
+  /**
+   * Whether the history allows an undo. The undo may still be refused, if an ordinary write has changed the key since.
+   */
   readonly undoable: boolean;
 }
 
-/** `entries`: the newest first. */
+/**
+ * Adds to each entry whether it can be undone, which only a key's latest resolution can. `entries` must have the newest
+ * first.
+ */
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();
   return entries.map((entry) => {
@@ -101,8 +112,8 @@ export const resolutionList: DocumentKind<readonly Resolution[]> = {
 };
 
 /**
- * Sorts the entries, newest first, and returns at most `most`. If an entry occurs twice, the higher count of keys is
- * kept, and it counts as undone if either does.
+ * Sorts the entries, newest first, and returns at most `most`. Two copies of one entry are merged: the higher count of
+ * keys is kept, and the entry counts as undone if either copy does.
  */
 export function newest(entries: readonly Resolution[], most: number): readonly Resolution[] {
   const merged = new Map<string, Resolution>();

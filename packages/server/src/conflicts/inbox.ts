@@ -23,13 +23,16 @@ import type { ShownValue } from "./reading.js";
 import { returnable } from "./shown-state.js";
 import { restoredFrom } from "./undo.js";
 
-/** `open`: without conflicts that were postponed. */
+/** The filters for the list of conflicts. `open` leaves out those that a person has postponed. */
 export const inboxStates = ["all", "open", "postponed"] as const;
 export type InboxState = (typeof inboxStates)[number];
 
 export interface InboxEntry extends ConflictView {
   readonly note: Note | undefined;
-  /** Null if the versions cannot be merged, are too large, or were not read. */
+  /**
+   * How many conflicts the merge of the versions leaves for a person. Null if the versions cannot be merged, are too
+   * large, or were not read.
+   */
   readonly questions?: number | null;
 }
 
@@ -44,17 +47,21 @@ export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: Inb
   const putOff = postponedKeys(keys, notes);
   const scope = state === "open" ? { except: putOff } : state === "postponed" ? { only: putOff } : {};
   const page = await keys.conflicts({ ...query, ...scope });
-  // Counts the conflicts themselves, because a program may have resolved some that still have a note.
+  // The postponed keys are counted by a query, and not by their notes, because an application may have resolved some
+  // that still have a note.
   const { cursor: _, ...first } = query;
   const postponed = putOff.length === 0 ? 0 : (await keys.conflicts({ ...first, limit: 1, only: putOff })).total;
   const conflicts = page.conflicts.map((conflict) => ({ ...conflict, note: notes[nameOf(conflict)] }));
   return { ...page, conflicts, postponed };
 }
 
-/** A list merges a whole page at each request, so it leaves out conflicts with a larger version. */
+/**
+ * The list counts the conflicts of a key only if none of its versions is larger than this, because each request merges
+ * a whole page of keys.
+ */
 const LISTED_BYTES_MAX = 64 * 1024;
 
-/** Adds to each conflict the number of questions that its merge leaves. */
+/** Adds to each listed key the number of conflicts (*questions*) that its merge leaves for a person to resolve. */
 export async function withQuestions(
   keys: NodeKeys,
   page: InboxPage,
@@ -77,9 +84,12 @@ export async function withQuestions(
 }
 
 export interface OpenCounts {
-  /** Keys with several versions. */
+  /** The number of keys with several versions, whether or not these merge automatically. */
   readonly conflicts: number;
-  /** Those that are known to wait for a decision, and those that no owner has merged yet. */
+  /**
+   * `undecided` counts the keys that are known to need a resolution. `unchecked` counts those that no owner has tried
+   * to merge yet.
+   */
   readonly undecided: number;
   readonly unchecked: number;
   readonly partial: true | undefined;
@@ -93,7 +103,10 @@ export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
   return { conflicts: total + others + unchecked, undecided: total, unchecked, partial };
 }
 
-/** `versions`: those of a `ConflictStory`. Undefined unless there are several, and if they are too large for a merge. */
+/**
+ * The value that applications get when they read these versions, which are those of a `ConflictStory`. Undefined if
+ * there are fewer than two, or if they are too large to merge.
+ */
 export async function readAsPrograms(
   keys: NodeKeys,
   bucket: string,
@@ -112,21 +125,27 @@ export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
 
 export interface ShownConflict {
   readonly context: Uint8Array;
-  /** An undo has restored the versions. `story` has them as they were first written. */
+  /** Whether an undo has restored these versions. `story` then has them with their original writers and times. */
   readonly restored: boolean;
   readonly story: ConflictStory;
-  /** For a decision to send back (shown-state.ts). */
+  /** The key's encoded state, which the client sends back with its resolution (shown-state.ts). */
   readonly state: Uint8Array | undefined;
-  /** Later writes have carried the candidates into these versions. */
+  /**
+   * Whether these versions come from later writes that only kept the conflicting values, rather than from the writes
+   * that set them.
+   */
   readonly carried: boolean;
-  /** Undefined unless there are several versions, and if they are too large for a merge. */
+  /**
+   * For each version, the writers who set its conflicting values. Undefined if there are fewer than two versions, or if
+   * they are too large to merge.
+   */
   readonly parties: Parties | undefined;
   readonly reading: ShownValue | undefined;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
   /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
   readonly merge: Uint8Array | undefined;
-  /** Only beside a delete: the result of {@link RACED_EDITS}. */
+  /** If a delete is concurrent with edits: what each edit has changed (see {@link RACED_EDITS}). */
   readonly edits: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];
 }
@@ -142,10 +161,12 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
   // If an undo has restored all versions, they are shown with their original writers, times and reason.
   const shown = originals === undefined ? story : storyOf(name.bucket, withWriters(originals, merging), keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
-  // Beside a delete only whole versions are offered, and none of these has the changes of all.
+  // A conflict with a delete offers only whole versions to choose from. If there are several edits, none of them has
+  // the changes of all, so their merge is offered too.
   const offersMerge = story.reason === "delete" && story.versions.filter(({ deleted }) => !deleted).length > 1;
   return {
-    // A value for a key that had expired already is a first value, and no decision for an expired one.
+    // A key whose versions have all expired gets an empty context, so that a write to it counts as its first value, and
+    // not as a resolution of the expired versions.
     context: hasExpired && story.versions.length === 0 ? new Uint8Array() : context,
     restored: originals !== undefined,
     story: shown,
@@ -176,7 +197,10 @@ function storyOf(bucket: string, siblings: readonly Sibling[], nowMs: number): C
   return conflictStory(bucket, { siblings, vector }, nowMs);
 }
 
-/** If the notes and the history can't be read, the versions are still shown and can be resolved. */
+/**
+ * Returns `otherwise` if the node fails to deliver `answer`. For example, a key's versions can still be shown and
+ * resolved while its notes and its history cannot be read.
+ */
 async function unless<T>(answer: Promise<T>, otherwise: T): Promise<T> {
   try {
     return await answer;

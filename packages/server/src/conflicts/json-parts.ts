@@ -1,4 +1,7 @@
-/** Cuts a merge of JSON into the rows that a person sees: fields, and elements of lists. Equal subtrees are one row. */
+/**
+ * Splits a merge of JSON values into the rows that a person sees: fields, and elements of lists. A subtree that is
+ * equal in all versions is one row. An *open* path is one with an unresolved conflict.
+ */
 import {
   RulesAt,
   takesNewest,
@@ -25,24 +28,27 @@ import { identityOf, labelsOf, timestampPath, type Group, type Part, type PartVa
 import { isWoven, wovenOffers } from "./offers.js";
 import { joinedLists } from "./rules.js";
 
-/** What stands at one path. */
+/** One path of the value, with what each version, the merge and the common ancestor have there. */
 interface Place {
   readonly id: string;
   readonly steps: readonly PathStep[];
   readonly rules: RulesAt;
   readonly label?: string | undefined;
   readonly values: readonly (Json | undefined)[];
-  /** At an open path, one of its candidates. */
+  /** The merged value at this path. If the path has a conflict, it is one of the conflicting values. */
   readonly result: Json | undefined;
   readonly ancestor: Held | undefined;
 }
 
 export class JsonParts {
-  /** Whether a question of the parts that were made has candidates that are woven from several versions. */
+  /**
+   * Whether some conflict in the rows built so far offers *woven* values: ones that combine the changes of several
+   * versions (offers.ts).
+   */
   isWoven = false;
   readonly #open = new Map<string, OpenPath>();
   readonly #openOrders = new Map<string, OpenPath>();
-  /** The paths that have an open path below them. */
+  /** The paths that have an unresolved conflict somewhere below them. */
   readonly #aboveOpen = new Set<string>();
   /** For each path, the versions that are known to have changed it or something below it. */
   readonly #changers = new Map<string, Set<number>>();
@@ -79,8 +85,10 @@ export class JsonParts {
   }
 
   /**
-   * Each field below a long name repeats it in its path. Long paths count more, because V8 hashes them by length alone.
-   * @throws RangeError
+   * Charges a path against the limit for the length of all paths in a view. The value's size does not bound that,
+   * because each field below a long name repeats the name in its path. Long paths cost more than their length: V8
+   * hashes very long strings by their length alone, which makes maps of them slow. @throws RangeError if the limit is
+   * exceeded
    */
   #spend({ length }: string): void {
     if ((this.#pathCharsLeft -= length * (1 + length / 4096)) < 0)
@@ -104,7 +112,8 @@ export class JsonParts {
         rulePath !== undefined && { rulePath },
       );
     }
-    // Writers who both created the key have "added" all that they agree on, which is not worth a row each.
+    // If the writers have each created the key, every field counts as added by them. Fields on which they agree are
+    // then shown as unchanged, and not with a row each.
     const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
     if (!isChanged && values.every((value) => sameJson(value, result, this.#unequal))) {
       return Object.assign(placed, { state: "same" as const, values: [], changedBy: [], result: textOf(result) });
@@ -125,7 +134,10 @@ export class JsonParts {
     };
   }
 
-  /** Undefined for what is one value, and for what was added or removed as a whole. */
+  /**
+   * Splits an object or a list into a row for each child. Undefined if the path stays one row: a scalar, or something
+   * that was added or removed as a whole.
+   */
   #group(place: Place, id: string): Pick<Group, "of" | "parts" | "order"> | undefined {
     const { steps, rules, values, result, ancestor } = place;
     const isAlike = isJsonList(result) ? isJsonList : isJsonObject;
@@ -157,7 +169,10 @@ export class JsonParts {
     return { of: "list", parts, order: named.length === 0 ? order : { ...order, labels: Object.fromEntries(named) } };
   }
 
-  /** Undefined if all versions have their common elements in the same order, and for a set. */
+  /**
+   * The extra row that shows the order of a list's elements. Undefined if all versions have their common elements in
+   * the same order, and for a set, which has no order.
+   */
   #order({ values, result, ancestor }: Place, id: string, like: PathStep | undefined): Part | undefined {
     if (typeof like !== "object" || like.by === undefined) return undefined;
     const idsOf = (list: Json | undefined): readonly string[] => [...childrenOf(list, like).keys()];
@@ -215,7 +230,10 @@ function placedOf({ id, steps }: Place): Pick<Part, "id" | "name" | "identity"> 
   return { id, name: typeof step.id === "string" ? step.id : `${step.by ?? ""} ${identity}`.trim(), identity };
 }
 
-/** The members or elements of a value by their keys, where they are matched in the way of the step `like`. */
+/**
+ * The members of an object by name, or the elements of a list by identity. `like` is the path step of any one child,
+ * and tells which of the two applies, and which field identifies an element.
+ */
 function childrenOf(value: Json | undefined, like: PathStep | undefined): ReadonlyMap<string, Json> {
   if (typeof like !== "object") return new Map(isJsonObject(value) ? Object.entries(value) : []);
   const { by } = like;

@@ -1,7 +1,8 @@
 /**
- * The record of a key's decisions, for its history and for undo. It contains the decisions and the state that the last
- * one replaced. It is stored in the system's bucket as a line of JSON, followed by the state in the encoding of
- * replicas. A state may be many times as large as a value may be; then it is stored in parts, under keys of their own.
+ * The record of a key's resolutions, for its history and for undo. It contains the resolutions, and the state that the
+ * last one replaced. It is stored in the system bucket as a line of JSON, followed by that state in the replicas'
+ * encoding. A state can be many times larger than the limit for a value. It is then stored in parts, under keys of
+ * their own.
  */
 import { createHash } from "node:crypto";
 import { MalformedError, SYSTEM_BUCKET, limits, live, peekContext, type KeyPage, type KeyState } from "@kvorum/core";
@@ -14,28 +15,46 @@ const STORED = { contentType: "application/octet-stream", ttlSeconds: KEPT_SECON
 const RECORD_PREFIX = "key/";
 const RESOLUTIONS_MAX = 20;
 const LINE_BREAK = 0x0a;
-/** Leaves room in one value for the line of JSON, whose decisions each contain the key. */
+/**
+ * The most bytes of state in one record or part. This leaves room in the value for the line of JSON, in which each
+ * resolution repeats the key's name.
+ */
 const PART_BYTES = 768 * 1024;
 /**
- * Follows the line in version 2 of the record, whose state is in parts. It is no valid state, so a release that knows
- * only version 1 ignores the record instead of restoring nothing.
+ * The marker that takes the place of the state in a record whose state is stored in parts (version 2 of the record). It
+ * is not a valid state, so a release that knows only version 1 ignores the record, instead of undoing to an empty
+ * state.
  */
 const IN_PARTS = Uint8Array.of(0xff, 2);
 
 interface Header extends Name {
-  /** The newest first. */
+  /** The key's resolutions, newest first. */
   readonly resolutions: readonly Resolution[];
-  /** The context of the write that made the last decision, in base64url. Empty for a new key. */
+  /**
+   * The context with which the last resolution was written, in base64url. It covers the versions that were shown. Empty
+   * for a new key.
+   */
   readonly shown: string;
-  /** The context of the write that undid the last decision, in base64url; null if it was not undone. */
+  /**
+   * The context with which the last resolution is undone, in base64url. It is stored when the undo begins, and is null
+   * before that.
+   */
   readonly undoneWith: string | null;
-  /** If the last decision was an edit of a document: the context that its write has returned, in base64url. */
+  /**
+   * If the last resolution was an edit of a document: the context that its write returned, in base64url. An undo
+   * recognizes the resolution's own versions by it.
+   */
   readonly leftWith?: string | undefined;
-  /** What the last decision wrote. Records of release 0.1 don't say. */
+  /** Whether the last resolution wrote a value or a delete. Missing in the records of release 0.1. */
   readonly wrote?: "value" | "delete" | undefined;
-  /** The last decision replaced the whole state, as every write does in a last-write-wins bucket. */
+  /**
+   * Whether the last resolution replaced all versions, and not only those that were shown, as every write does in a
+   * last-write-wins bucket.
+   */
   readonly replacedAll?: boolean | undefined;
-  /** The id of the decision after which the parts are named, and their number. */
+  /**
+   * Set if the state is stored in parts: the ID of the resolution, which is in the parts' keys, and how many there are.
+   */
   readonly parts?: { readonly id: string; readonly count: number } | undefined;
 }
 
@@ -53,13 +72,19 @@ const headerSchema: z.ZodType<Header> = z.looseObject({
 });
 
 export interface KeyRecord extends Header {
-  /** What follows the line. {@link stateBefore} reads it. */
+  /**
+   * The bytes after the line of JSON: the encoded state before the last resolution, or `IN_PARTS`. {@link stateBefore}
+   * reads it.
+   */
   readonly before: Uint8Array;
 }
 
 type StoredState = Pick<KeyRecord, "before" | "parts">;
 
-/** Stores the parts of a large state, and returns the fields that its record needs. `id`: of the decision. */
+/**
+ * Returns the fields with which a record holds the encoded state `body`. A large state is first stored in parts, under
+ * the resolution's `id`.
+ */
 export async function storeState(keys: NodeKeys, { bucket }: Name, id: string, body: Uint8Array): Promise<StoredState> {
   if (body.length <= PART_BYTES) return { before: body };
   const parts = { id, count: Math.ceil(body.length / PART_BYTES) };
@@ -72,7 +97,7 @@ export async function storeState(keys: NodeKeys, { bucket }: Name, id: string, b
   return { before: IN_PARTS, parts };
 }
 
-/** The state before the last decision; undefined if a part of it is gone. */
+/** The key's state before its last resolution; undefined if one of the stored parts is gone. */
 export async function stateBefore(keys: NodeKeys, { before, parts }: StoredState): Promise<KeyState | undefined> {
   if (parts === undefined) return keys.stateOf(before);
   const values: Uint8Array[] = [];
@@ -114,7 +139,10 @@ export async function changeRecord(
   await keys.write(placeOf(name), { value, context, ...STORED });
 }
 
-/** Deletes the key's record and the state in it, if `isErased` holds for the time of its last decision. */
+/**
+ * Deletes the key's record and the state that it keeps for undo, if `isErased` holds for the time of its last
+ * resolution.
+ */
 export async function dropRecord(
   keys: NodeKeys,
   name: Name,
@@ -126,7 +154,10 @@ export async function dropRecord(
   await keys.write(placeOf(name), { value: undefined, context });
 }
 
-/** All keys that have a record. This reads every record. */
+/**
+ * The names of all keys that have a record of resolutions. This reads every record, because records are stored under
+ * hashes of the names.
+ */
 export async function* namesWithRecords(keys: NodeKeys): AsyncGenerator<Name> {
   let cursor: string | undefined;
   do {
@@ -155,7 +186,10 @@ async function find(
   return { record: recordIn(keys, state, name), context };
 }
 
-/** If two people resolved the key at the same time, its record has siblings. The later decision counts. */
+/**
+ * Decodes a key's record from its stored state. If two people resolved the key at the same time, the record has
+ * siblings. The one with the later resolution is used, with the resolutions of both.
+ */
 function recordIn(keys: NodeKeys, state: KeyState, name: Name): KeyRecord | undefined {
   const records = live(state, keys.nowMs()).flatMap(({ value }) => decode(keys, value) ?? []);
   const ours = records.filter((record) => nameOf(record) === nameOf(name));
@@ -165,7 +199,10 @@ function recordIn(keys: NodeKeys, state: KeyState, name: Name): KeyRecord | unde
   return { ...last, resolutions: newest(resolutions, RESOLUTIONS_MAX) };
 }
 
-/** Undefined for a record that is invalid, as system-documents.ts explains. */
+/**
+ * Decodes a stored record. An invalid one gives undefined and counts as missing, for the reason given at `parsed` in
+ * system-documents.ts.
+ */
 function decode(keys: NodeKeys, value: Uint8Array): KeyRecord | undefined {
   const end = value.indexOf(LINE_BREAK);
   const [header] = parsed(headerSchema, value.subarray(0, Math.max(0, end))) ?? [];
@@ -185,7 +222,10 @@ function isState(keys: NodeKeys, body: Uint8Array): boolean {
   }
 }
 
-/** The record is named by a hash, because the key's own name may already have the greatest length. */
+/**
+ * The key in the system bucket that stores a key's record. It uses a hash of the name, because the name itself may
+ * already have the maximum length.
+ */
 function placeOf(name: Name): Name {
   const hash = createHash("sha256").update(nameOf(name)).digest("hex");
   return { bucket: SYSTEM_BUCKET, key: RECORD_PREFIX + hash.slice(0, 32) };

@@ -1,4 +1,4 @@
-/** Makes the view of a merge that the console and the terminal show. */
+/** Builds the view of a merge, row by row, that the console and the command line show. */
 import { parseJson, printJson, type Sibling } from "@kvorum/core";
 import { isQuestion, rowsOf, withPlainLineEnds, type Group, type MergeView, type Part } from "@kvorum/core/checks";
 import { shownVersion } from "./decision-writes.js";
@@ -6,7 +6,10 @@ import { JsonParts } from "./json-parts.js";
 import type { Merger } from "./merging.js";
 import { textParts } from "./text-parts.js";
 
-/** `versions`: the oldest first. Undefined unless there are several, and all are JSON or text. */
+/**
+ * Builds the view for `versions`, which must have the oldest first. Undefined unless there are several, and all are
+ * JSON or text.
+ */
 export function mergeView(merger: Merger, versions: readonly Sibling[]): MergeView | undefined {
   const shown = versions.map(shownVersion);
   if (shown.length < 2 || shown.some(({ deleted, encoding }) => deleted === true || encoding !== "utf8"))

@@ -23,19 +23,22 @@ import { asked, NodeFailure } from "../base/node-failure.js";
 import { computed } from "../base/pacing.js";
 import type { Catalog } from "../dynamodb/catalog/catalog.js";
 
-/** `sort` is there exactly in an ordered bucket. */
+/** Identifies a key, or an item of an ordered bucket. `sort` is set if and only if the bucket is ordered. */
 export interface Name {
   readonly bucket: string;
   readonly key: string;
   readonly sort?: string | undefined;
 }
 
-/** Only the names of something that has more fields. */
+/** Copies only the bucket, key and sort key from an object that may have more fields. */
 export function nameIn({ bucket, key, sort }: Name): Name {
   return sort === undefined ? { bucket, key } : { bucket, key, sort };
 }
 
-/** A text that no other key or item has. It is stored. No bucket's name contains a space. */
+/**
+ * A string that uniquely identifies a key or an item. Stored documents contain it, so its format must not change. The
+ * two forms cannot collide, because no bucket's name contains a space.
+ */
 export function nameOf({ bucket, key, sort }: Name): string {
   return sort === undefined ? `${bucket}/${key}` : `${bucket} ${JSON.stringify([key, sort])}`;
 }
@@ -50,29 +53,38 @@ export interface ReadKey extends Pick<Got, "merging"> {
   readonly context: Uint8Array;
 }
 
-/** Identifies the save of a document: the name of its read, and that of its caller's token. */
+/**
+ * Identifies one save of a document, so that it applies only once. `readName` is the random name of the read that the
+ * save is based on (decision 109), and `caller` is the name of the sender's token.
+ */
 export interface Saver {
   readonly readName: string;
   readonly caller: string;
 }
 
 export interface KeyWrite {
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
   readonly contentType?: string;
   readonly context: Uint8Array;
-  /** In seconds; 0: the value never expires. Without this and `expiresAtMs`, the TTL of the bucket applies. */
+  /**
+   * The value's time to live, where 0 means that it never expires. Without this and `expiresAtMs`, the bucket's TTL
+   * applies.
+   */
   readonly ttlSeconds?: number | undefined;
-  /** In milliseconds since the epoch. */
+  /** When the value expires, in milliseconds since the epoch. */
   readonly expiresAtMs?: number | undefined;
   readonly writer?: string | undefined;
-  /** Identifies the write, so that a repeated one has no further effect. */
+  /** The write's idempotency key, so that repeating it has no further effect. */
   readonly operation?: string;
-  /** Identifies the write in place of `operation`. */
+  /** For the save of a document: identifies the write instead of `operation`. */
   readonly saver?: Saver | undefined;
   /** This is the first attempt, so the owners need not search for an earlier one. */
   readonly isFirst?: boolean;
-  /** The value is known to be an item of the table to which the bucket belongs. Other writes are refused there. */
+  /**
+   * Says that the value has been checked to be a valid item of the DynamoDB table that the bucket holds. Such a bucket
+   * rejects all other writes.
+   */
   readonly isOfTable?: boolean;
   /** The change record. Without one the coordinator makes it, if it can. */
   readonly changes?: Uint8Array | undefined;
@@ -80,9 +92,12 @@ export interface KeyWrite {
 }
 
 export interface SiblingsCall extends Pick<KeyWrite, "isOfTable"> {
-  /** Identifies the write, so that a repeated one has no further effect. */
+  /** The write's idempotency key, so that repeating it has no further effect. */
   readonly operation: string;
-  /** A hash of the write, unless `operation` determines it. */
+  /**
+   * A hash of the write's content, which detects an idempotency key that is reused for another write. It may be left
+   * out if `operation` determines the content.
+   */
   readonly check?: number;
   readonly isRetry: boolean;
 }
@@ -106,8 +121,8 @@ export class NodeKeys {
   }
 
   /**
-   * The same keys with the whole timeout again. Work that grows with the size of a conflict takes one for each step,
-   * and so does work that must not stop half done.
+   * A copy of this object whose timeout starts anew. Work that grows with the size of a conflict takes one for each
+   * step, and so does work that must not stop half done.
    */
   renewed(): NodeKeys {
     return new NodeKeys(this.#options);
@@ -122,12 +137,15 @@ export class NodeKeys {
     return this.#options.node.bucketConfig(bucket).merge ?? {};
   }
 
-  /** @throws NodeFailure */
+  /** Runs a computation, in a worker process if its input is large. @throws NodeFailure */
   compute<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result> {
     return computed(this.primitives, computation, input);
   }
 
-  /** For what a decision can do without: undefined if the values are too large for it. */
+  /**
+   * Like {@link compute}, for results that are optional: gives undefined instead of an error if the values are too
+   * large.
+   */
   computeIfPossible<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result | undefined> {
     return this.compute(computation, input).catch((error: unknown) => {
       if (error instanceof NodeFailure && error.problem.code === "too-large") return undefined;
@@ -184,7 +202,7 @@ export class NodeKeys {
     return body.length === 0 ? EMPTY_STATE : decodeState(new Reader(this.#options.primitives.text, body));
   }
 
-  /** The context to use for the next write of the key. */
+  /** Writes or deletes a key, and returns the context to use for its next write. */
   async write(name: Name, write: KeyWrite): Promise<Uint8Array> {
     const { node } = this.#options;
     const { id } = this.keyOf(name);
@@ -225,7 +243,7 @@ export class NodeKeys {
     return done.context;
   }
 
-  /** Writes all versions or none. */
+  /** Stores several versions of a key as siblings, atomically: all of them or none. */
   async writeSiblings(name: Name, argument: Siblings, call: SiblingsCall): Promise<void> {
     const { node, primitives } = this.#options;
     const via = call.isOfTable === true ? "dynamodb" : "http";
@@ -237,7 +255,10 @@ export class NodeKeys {
     );
   }
 
-  /** Runs what follows a write that has succeeded, and must not make its request fail. Undefined if it failed. */
+  /**
+   * Runs follow-up work for a write that has succeeded, whose request must not fail because of it. If the work fails,
+   * this logs the warning `lack`, which says what is missing now, and returns undefined.
+   */
   async afterwards<T>(lack: string, work: (keys: NodeKeys) => Promise<T>): Promise<T | undefined> {
     try {
       return await work(this.renewed());
@@ -248,7 +269,7 @@ export class NodeKeys {
     }
   }
 
-  /** @throws NodeFailure */
+  /** Turns a call of the node that takes a callback into a promise. @throws NodeFailure if the call fails */
   ask<T>(question: (reply: Reply<T>) => void): Promise<T> {
     return asked(question);
   }

@@ -1,4 +1,7 @@
-/** Conflicts that a person has postponed or assigned to another: one document for the whole cluster. */
+/**
+ * The notes that say which conflicts a person has postponed, or assigned to someone. All notes of the cluster are in
+ * one document.
+ */
 import { bucketProblem, keyProblem, limits, sortProblem } from "@kvorum/core";
 import { z } from "zod";
 import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
@@ -14,18 +17,23 @@ export interface Note {
   readonly postponed: number | null;
   readonly assigned: Assigned | null;
   readonly by: string | null;
-  /** Milliseconds since the epoch. */
+  /** When the note was written, in milliseconds since the epoch. */
   readonly at: number;
 }
 
-/** By {@link nameOf}. */
+/** All notes, by the string that {@link nameOf} gives for their key. */
 export type Notes = Readonly<Record<string, Note>>;
 
 const NAME = "notes";
 export const NOTES_MAX = 1_000;
-/** A deleted note is remembered for this time, so that an older sibling of the document does not bring it back. */
+/**
+ * For how long a deleted note stays as an empty one (a tombstone), so that merging with an older sibling of the
+ * document does not bring it back.
+ */
 const REMOVED_MS = 24 * 3_600_000;
-/** A program may have resolved the conflict. Then its note is no longer needed. */
+/**
+ * A note is dropped after this time. An application may have resolved its conflict, and that does not remove the note.
+ */
 const NOTE_MS = 90 * 24 * 3_600_000;
 
 const notesKind: DocumentKind<Notes> = {
@@ -74,7 +82,10 @@ export async function readNotes(keys: NodeKeys): Promise<Notes> {
   return (await readDocument(keys, NAME, notesKind)).value;
 }
 
-/** Returns false if there are too many notes already. */
+/**
+ * Stores a key's note, or removes it if `note` is empty. Returns false, and stores nothing, if there are too many notes
+ * already.
+ */
 export async function setNote(keys: NodeKeys, name: Name, note: Note): Promise<boolean> {
   let isTaken = true;
   await changeDocument(keys, NAME, notesKind, {
@@ -83,7 +94,7 @@ export async function setNote(keys: NodeKeys, name: Name, note: Note): Promise<b
       const kept = Object.entries(notes).filter(([, each]) => isKept(each, note.at));
       const others = kept.filter(([each]) => each !== nameOf(name));
       const changed = Object.fromEntries([...others, [nameOf(name), note]]);
-      // With long names, fewer notes fill the document.
+      // The document must also fit into one value, which with long key names allows fewer than `NOTES_MAX` notes.
       const fits = others.length < NOTES_MAX && Buffer.byteLength(JSON.stringify(changed)) <= limits.valueBytesMax;
       isTaken = isEmptyNote(note) || fits;
       const isNew = !isEmptyNote(note) || others.length < kept.length;

@@ -1,6 +1,6 @@
 /**
- * Overwritten values and discarded candidates (decision 56): lists them, and writes one of them again. Restoring is a decision,
- * and can be undone as any other.
+ * Lists the values that were overwritten under last-write-wins or discarded from a conflict, and restores one of them
+ * (decision 56). Restoring counts as a resolution, and can be undone like any other.
  */
 import { formatDot, isHiddenByDelete, live, RESTORE_DISCARD, versionsOf, type PastVersion } from "@kvorum/core";
 import { writeBack } from "@kvorum/core/checks";
@@ -15,7 +15,7 @@ export class UnknownVersion extends Error {
   override readonly name = "UnknownVersion";
 }
 
-/** The newest first. The value that stands now is not among them. */
+/** The key's past values, newest first, without its current ones. */
 export async function listOverwritten(keys: NodeKeys, name: Name): Promise<readonly PastVersion[]> {
   const { id } = keys.keyOf(name);
   const [versions, { state }] = await Promise.all([
@@ -26,7 +26,10 @@ export async function listOverwritten(keys: NodeKeys, name: Name): Promise<reado
   return versions.filter((version) => !standing.has(version.name));
 }
 
-/** `dot`: its name in the history. An overwritten version takes the place of what `context` covers, or else of what stands now. */
+/**
+ * Restores the past value that the key's history lists under `dot`. An overwritten value replaces the versions that
+ * `context` covers, or without a context the current ones. A discarded conflicting value returns to its path.
+ */
 export async function restoreVersion(
   keys: NodeKeys,
   name: Name,
@@ -47,7 +50,10 @@ export async function restoreVersion(
   });
 }
 
-/** An edit of the document of now, which changes only the candidate's path (I925). */
+/**
+ * Restores a discarded conflicting value as an edit of the current document, which changes only that value's path
+ * (I925).
+ */
 async function restoreCandidate(
   keys: NodeKeys,
   name: Name,
@@ -60,7 +66,7 @@ async function restoreCandidate(
   const versions = isGone ? [] : versionsOf(state);
   const restored = await keys.compute(RESTORE_DISCARD, { versions, rules: keys.rulesOf(name.bucket), discard });
   const isDocument = keys.tableOf(name.bucket) === undefined;
-  // A decision writes a table's item as a whole, and would close its other questions too.
+  // An item of a table can only be written as a whole, which would silently resolve its other conflicts too.
   const [open] = restored.otherQuestions;
   if (!isDocument && open !== undefined) {
     const detail = `the item has an unresolved conflict at ${JSON.stringify(open)}: resolve that first`;

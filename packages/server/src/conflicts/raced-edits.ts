@@ -1,22 +1,26 @@
-/** What each edit has changed that a concurrent delete had not seen. The delete has no value to compare it with (I1245). */
+/**
+ * Finds what each edit has changed that a concurrent delete had not seen. The usual comparison of versions cannot show
+ * that, because a delete has no value (I1245).
+ */
 import { printJson, type Held, type Sibling } from "@kvorum/core";
 import type { Merger } from "./merging.js";
 
-/** Values are JSON, also for a text, and null where nothing stands. */
+/** One changed path. Its values are JSON text, even if the key holds plain text, and null if the path has no value. */
 export interface Change {
   readonly path: string;
   readonly value: string | null;
-  /** Left out if the version's record does not have it. */
+  /** The value before the change. Missing if the version's change record does not have it. */
   readonly before?: string | null;
 }
 
-/** For each version; undefined for a delete. */
+/** The changes of each version, in the order of `versions`; undefined for a delete. */
 export function racedEdits(merger: Merger, versions: readonly Sibling[]): (Change[] | undefined)[] {
   const deletes = versions.filter(({ deleted }) => deleted);
   const textOf = ({ value }: Held): string | null => (value === undefined ? null : printJson(value));
   return versions.map((edit) => {
     if (edit.deleted) return undefined;
-    // A merge finds what a version has changed since the writes that all have seen. It skips deletes, so each gets the edit's value.
+    // A merge reports what each version has changed since the writes that all of them have seen. It would skip the
+    // deletes, so they take part as ordinary versions, with their own clocks and the edit's value.
     const { value, contentType } = edit;
     const others = deletes.map((each) => ({ ...each, deleted: false, value, contentType, changes: undefined }));
     const [changed = []] = merger.merge([edit, ...others]).changed();

@@ -1,19 +1,28 @@
-/** What programs read of a key with several versions, and whether it waits for a decision. */
+/**
+ * The value that applications get when they read a key with several versions, and how many conflicts it leaves to
+ * resolve.
+ */
 import { mergeText } from "@kvorum/client/internal";
 import { mergeVersions, showDocument, type Hashing, type MergeRules, type Sibling } from "@kvorum/core";
 import { merged } from "../dynamodb/model/items/merging.js";
 
 export interface ShownValue {
-  /** Undefined if programs must choose among the versions, or if a delete hides the item of a table. */
+  /**
+   * Undefined if applications get no single value: they must choose among the versions, or a delete hides the item of a
+   * table.
+   */
   readonly value: Uint8Array | undefined;
   readonly contentType: string;
   readonly isDocument: boolean;
-  /** A choice among whole versions counts as one, and so does a delete that has raced a change. */
+  /**
+   * The number of unresolved conflicts. A choice among whole versions counts as one, and so does a delete that is
+   * concurrent with a change.
+   */
   readonly questions: number;
 }
 
 export interface ReadVersions {
-  /** Those of a `ConflictStory`: at least one has a value. */
+  /** The versions of a `ConflictStory`, of which at least one has a value. */
   readonly versions: readonly Sibling[];
   readonly rules: MergeRules;
   readonly isItem: boolean;
@@ -22,7 +31,8 @@ export interface ReadVersions {
 export function readingOf({ versions, rules, isItem }: ReadVersions, { text, keyedHash }: Hashing): ShownValue {
   const options = { text, keyedHash, mergeText };
   const { kind, open, bytes, contentType } = mergeVersions(versions, rules, options);
-  // A delete is one more candidate of a question about the whole value.
+  // A concurrent delete is a conflict about the whole value (the path ""). If the edits have such a conflict too, the
+  // two count as one.
   const hasDelete = versions.some(({ deleted }) => deleted);
   const questions = hasDelete ? 1 + open.filter(({ path }) => path !== "").length : open.length;
   if (isItem) return { value: merged(options, versions).bytes, contentType, isDocument: false, questions };

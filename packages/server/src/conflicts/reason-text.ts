@@ -1,18 +1,21 @@
 /**
- * Explains in plain words why a key has several versions. It says only what clocks and origins prove. The time of a
- * read is not stored, so none is given.
+ * Explains in plain words why a key has several versions. It says only what the versions' vector clocks and origins
+ * prove. For example, it never says when a writer read the key, because that is not stored.
  */
 import { stampMs, type ConflictStory, type Parties, type Sibling } from "@kvorum/core";
 import { letterOf } from "@kvorum/core/checks";
 
 export interface ReasonText {
-  /** One sentence. */
+  /** The cause of the conflict, in one sentence. */
   readonly summary: string;
   /** Further details; may be empty. */
   readonly detail: string;
 }
 
-/** `parties`: undefined if they are not known. `isCarried`: later writes have carried the conflicting values into these versions. */
+/**
+ * `parties` names who set the conflicting values of each version, and is undefined if that is not known. `isCarried`
+ * says that the versions come from later writes, which only kept those values.
+ */
 export function reasonText(story: ConflictStory, parties?: Parties, isCarried = false): ReasonText {
   const { versions } = story;
   if (versions.length < 2)
@@ -22,7 +25,10 @@ export function reasonText(story: ConflictStory, parties?: Parties, isCarried = 
   return { summary: summaryOf(story), detail: detailOf(versions) };
 }
 
-/** The clocks and writers of these versions tell of later writes, and not of the writes that disagreed. */
+/**
+ * The explanation for versions that only carry older conflicting values. Their own clocks and writers belong to later
+ * writes, and not to those that conflicted, so the text names only the `parties`.
+ */
 function passedOnText({ versions, reason }: ConflictStory, parties: Parties | undefined): ReasonText {
   const who = (deleted: boolean): string => {
     const writers = [...new Set(versions.flatMap((each, at) => (each.deleted === deleted && parties?.[at]) || []))];
@@ -66,9 +72,12 @@ function summaryOf({ versions, reason, bases }: ConflictStory): string {
   }
 }
 
-/** Compares two versions. If there are more, their times are shown next to them. */
+/**
+ * A sentence about how far apart two versions were written. It is empty for more than two, whose times are shown next
+ * to them instead.
+ */
 function detailOf(versions: readonly Sibling[]): string {
-  // An expiry is listed first, also if it came later.
+  // The versions are sorted by time again, because the story lists an expiry first even if it came later.
   const [first, second] = versions.toSorted((a, b) => a.stamp - b.stamp);
   if (first === undefined || second === undefined || versions.length > 2) return "";
   const name = (version: Sibling): string => nameOf(versions, versions.indexOf(version));
@@ -107,7 +116,7 @@ function gapText(ms: number): string {
   return `${count} ${unit.name}${count === 1 ? "" : "s"} after`;
 }
 
-/** The names of writers are not capitalised. */
+/** Capitalizes a sentence, unless it begins with a writer's name, which must keep its spelling. */
 function capital(text: string): string {
   return /^(both|all \d|the writer)/.test(text) ? `${text.charAt(0).toUpperCase()}${text.slice(1)}` : text;
 }

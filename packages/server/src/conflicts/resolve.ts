@@ -1,7 +1,7 @@
 /**
- * Writes a decision about a key back: a rule's, or a person's in the console or at a terminal. The replaced versions
- * are stored first, so that every decision can be undone (undo.ts). Versions that were written after those that were
- * shown remain (Dynamo §4.4), unless the bucket keeps only the last write.
+ * Writes the resolution of a key's conflict (a *decision*), which a rule or a person has made. The replaced versions
+ * are stored first, so that it can be undone (undo.ts). Versions that were written after those that were shown remain
+ * (Dynamo §4.4), unless the bucket keeps only the last write.
  */
 import { randomUUID } from "node:crypto";
 import {
@@ -37,24 +37,38 @@ import { setNote } from "./notes.js";
 import type { Undecided, Way } from "./rules.js";
 
 export interface Decision {
-  /** By default a new one. A caller that gives it can undo the decision also after a failure. */
+  /**
+   * The resolution's ID; by default a random one. A caller that chooses it can undo the resolution even if the call has
+   * failed.
+   */
   readonly id?: string;
   /** The context of the versions that were shown; empty for a key that was never written. */
   readonly context: Uint8Array;
-  /** The state that came with the context. It stands in for versions that have been replaced since. */
+  /**
+   * The encoded state that was read with the context (shown-state.ts). It supplies the versions that were shown, even
+   * if they have been replaced since.
+   */
   readonly state?: Uint8Array | undefined;
-  /** The value is an edit of the document: the questions whose paths it leaves alone stay open. */
+  /**
+   * Whether the value is an edit of a document. Conflicts at the paths that it does not change then stay unresolved.
+   */
   readonly isDocument?: boolean | undefined;
-  /** Set for an edit of a document that may have been sent before, with the same `id`. */
+  /**
+   * Set for the save of a document, which may have been sent before. It identifies the write, so that a resend with the
+   * same `id` has no further effect.
+   */
   readonly saver?: Saver | undefined;
-  /** What `writeBack` gave. If the type or the expiry is left out, it follows from the versions that `context` covers. */
+  /**
+   * What to write: a delete, the merge of the shown versions, or a value. If a value's content type or expiry is left
+   * out, it is taken from the versions that `context` covers.
+   */
   readonly result:
     | { readonly delete: true }
     | { readonly merge: Way }
     | (EncodedValue & { readonly contentType?: string | undefined; readonly expires?: number | null | undefined });
   readonly how: string;
   readonly by: string | undefined;
-  /** Set if a rule resolved many keys. */
+  /** Set if this resolution is part of one rule's run over many keys. */
   readonly batch?: { readonly id: string; readonly rule: Rule };
 }
 
@@ -67,11 +81,11 @@ export interface Resolved {
   readonly newer: number;
   /** The number of versions that were not shown, and that the write has replaced in a last-write-wins bucket. */
   readonly overwritten: number;
-  /** What the key still asks, as a `Reading` counts it. Undefined if that is not known. */
+  /** The number of conflicts that the key still has, as `ShownValue` counts them. Undefined if that is not known. */
   readonly questions: number | undefined;
 }
 
-/** The merge that a decision asked for leaves questions. */
+/** Thrown if a resolution asks for the merge of the versions, but that merge has conflicts. */
 export class Unmerged extends Error {
   override readonly name = "Unmerged";
 
@@ -83,7 +97,8 @@ export class Unmerged extends Error {
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
   const { how, by, batch, saver } = decision;
   const table = keys.tableOf(name.bucket);
-  // Without a context, the write of a document would replace a value that was created since (I1130).
+  // An empty context means that the key was shown as missing. It is replaced by the context of a read that found
+  // nothing, because a document's write without a context would overwrite a value that was created since (I1130).
   const isNew = decision.context.length === 0 && table === undefined;
   const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;
   if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
@@ -106,7 +121,8 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const changes = isDocument ? undefined : await changesOf(keys, name.bucket, read, write);
   const document = isDocument ? ({ action: "put", read: returnable(state ?? found.body) } as const) : undefined;
   const first = saver && (await unharmed(readRecord(keys, name)))?.resolutions.find(({ id }) => id === decision.id);
-  // A resend keeps the record of its first attempt, which has the state from before the save.
+  // This save was sent before. Its record for undo is left as the first attempt stored it, because only that has the
+  // state from before the save.
   if (first !== undefined)
     return repeated(keys, name, first, await keys.write(name, { ...write, document, writer: by, saver }));
   const replacedAll = keys.keepsLastWrite(name.bucket);
@@ -203,8 +219,10 @@ async function questionsIn(keys: NodeKeys, { bucket }: Name, state: KeyState): P
 
 type Chosen = Exclude<Decision["result"], { merge: Way }>;
 
-/** @throws Unmerged */
-/** What a rule makes of `values`, the oldest first. It chooses among values, so it would bring back an item that a delete in `state` hides. */
+/**
+ * Applies a rule to `values`, the key's versions that are not deletes, oldest first. A table's item that a delete in
+ * `state` hides is left unresolved: a rule chooses only among values, and so would bring the item back.
+ */
 export async function decideByRule(
   keys: NodeKeys,
   name: Name,
@@ -229,8 +247,9 @@ async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Pr
 }
 
 /**
- * Adds the versions that the context covers and that have expired, from which a value may have been taken (I551).
- * @throws NodeFailure if they have been removed
+ * Adds to `shown` the versions that the context covers and that have expired since. The chosen value may be one of
+ * them, and must then not be written as if it had no expiry (I551). @throws NodeFailure if the shown versions have been
+ * removed
  */
 async function withExpired(
   keys: NodeKeys,
@@ -256,7 +275,10 @@ function refusal(detail: string): NodeFailure {
   return new NodeFailure({ code: "bad-parameter", detail, effect: "none" });
 }
 
-/** @throws NodeFailure if the write would remove more than the decision says */
+/**
+ * Turns the chosen result into a write. @throws NodeFailure if that would remove more than was chosen: a delete without
+ * a context, or a value that has already expired
+ */
 function writeOf(
   keys: NodeKeys,
   result: Chosen,
@@ -280,7 +302,10 @@ function writeOf(
   return { value: Buffer.from(value, encoding), contentType, ...expiring(expires) };
 }
 
-/** Makes `decided` the key's record, with `entry` before the decisions of the earlier one. */
+/**
+ * Stores `decided` as the key's record, with `entry` as its newest resolution and those of the previous record after
+ * it. Returns the stored entry and the previous record.
+ */
 async function record(
   keys: NodeKeys,
   name: Name,
@@ -292,7 +317,7 @@ async function record(
   await changeRecord(keys, name, (known) => {
     earlier = known;
     const before = known?.resolutions ?? [];
-    // Decisions are sorted by time, and the one before may come from a member whose clock is ahead.
+    // The new resolution must sort as the newest, even if the previous one was made on a member whose clock is ahead.
     resolution = { ...entry, at: Math.max(entry.at, (before[0]?.at ?? 0) + 1) };
     return { ...decided, resolutions: [resolution, ...before] };
   });
@@ -300,8 +325,9 @@ async function record(
 }
 
 /**
- * The change record of a decision: every answer to a question is a new change (I297). Undefined if a version that
- * the context covers has been replaced since, because a record without its changes would be wrong.
+ * Computes the change record for a resolution's value, in which each choice for a conflict counts as a new change
+ * (I297). Undefined if a version that the context covers has been replaced since, because a record without its changes
+ * would be wrong.
  */
 async function changesOf(
   keys: NodeKeys,
@@ -310,7 +336,7 @@ async function changesOf(
   { value, contentType = "", context }: KeyWrite,
 ): Promise<Uint8Array | undefined> {
   const { text } = keys.primitives;
-  // The coordinator records a creation itself.
+  // A write that creates the key needs no change record from here, because the coordinator makes that one itself.
   const seen = context.length === 0 || isTokenOfNothing(context) ? undefined : peekContext(text, context)?.vector;
   if (value === undefined || seen === undefined || keys.keepsLastWrite(bucket)) return undefined;
   const read = versionsOf(state).filter(({ dot }) => seen.covers(dot));

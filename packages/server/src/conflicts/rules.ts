@@ -1,6 +1,7 @@
 /**
- * Decides a conflict without a person. All rules but `newest` are the three-way merge, and differ in how they answer its
- * questions. A conflict that a rule cannot resolve without losing data remains, and the reason is reported.
+ * Resolves a conflict by a rule, without a person. All rules but `newest` run the three-way merge, and differ in how
+ * they resolve the conflicts that it leaves. A conflict that a rule cannot resolve without losing data remains, and the
+ * reason is reported.
  */
 import { abridged, compareDecimals, canonicalJson, isJsonList, isJsonNumber, parseJson, sameJson } from "@kvorum/core";
 import type { Held, Json, Merge, MergeVersion, OpenPath, Sibling } from "@kvorum/core";
@@ -14,11 +15,14 @@ export type Way = Rule | "prefer-newest";
 
 export interface Undecided {
   readonly why: string;
-  /** The first of them. Empty if the versions cannot be compared by their parts. */
+  /** The first few paths that still have a conflict. Empty if the versions can only be compared as a whole. */
   readonly open: readonly Pick<OpenPath, "path" | "kind">[];
 }
 
-/** `values`: those that the versions have at an open path, the oldest first. */
+/**
+ * How each rule chooses among the conflicting `values` of a path, which have the oldest first. Undefined leaves the
+ * conflict unresolved.
+ */
 const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | undefined>>> = {
   union: joinedLists,
   higher: (values) =>
@@ -26,22 +30,27 @@ const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | 
   "prefer-newest": (values) => values.at(-1),
 };
 
-/** `versions`: values, the oldest first. */
+/**
+ * Returns what the rule `way` would write, or why it cannot resolve the conflict. `versions` has the oldest first, and
+ * no deletes.
+ */
 export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): WriteBack | Undecided {
   const shown = versions.map(shownVersion);
   const last = versions.length - 1;
   if (way === "newest") return writeBack(shown, { kind: "take", from: last });
   const parsed = shown.map(({ value, encoding }) => (encoding === "utf8" ? parseJson(value) : NO_TEXT));
-  // The whole value is answered in a second merge, because it may be a text, of which an answer would lose changes.
+  // The first merge leaves a conflict about the whole value unresolved. The value may be a text, and choosing one
+  // version of it would lose the others' changes. Only if all versions parse as JSON does a second merge resolve it.
   let merge = merger.merge(versions, (open) => (open.path === "" ? undefined : answer(way, open)));
   if (merge.open.some(({ path }) => path === "") && parsed.every(({ ok }) => ok)) {
-    // Scripts store JSON under other content types too. The records of such versions are about lines.
+    // Scripts also store JSON under other content types. Such versions are merged as JSON here, without their change
+    // records, which describe lines of text.
     merge = merger.merge(merge.kind === "json" ? versions : versions.map(asJson), (open) => answer(way, open));
   }
   if (merge.bytes === undefined) return undecided(merge, parsed.find((each) => !each.ok)?.reason);
   const result = valueDocument(merge.bytes);
   if (merge.kind !== "json") return writeBack(shown, { kind: "value", ...result });
-  // If one version has all the higher numbers, the rule has chosen it.
+  // If the result of `higher` equals one of the versions, that version is taken as it is.
   const from = way === "higher" ? parsed.findLastIndex((each) => each.ok && sameJson(each.value, merge.value)) : -1;
   return writeBack(shown, from === -1 ? { kind: "merge", from: last, text: result.value } : { kind: "take", from });
 }
@@ -57,7 +66,9 @@ function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefin
   if (choose === undefined) return undefined;
   if (order !== undefined || (way === "prefer-newest" && kind === "conflict")) return candidates.at(-1);
   const values = candidates.flatMap(({ value }) => (value === undefined ? [] : [value]));
-  // Without records, a version that lacks a field may never have had it. So the field stays. A known removal is a change.
+  // If a version is known to have removed the field, that conflicts with the others' changes, and the rule does not
+  // resolve it. Without change records (the kind `unknown`), the version may never have had the field, so the field is
+  // kept.
   if (kind === "conflict" && values.length < candidates.length) return undefined;
   const value = values.length === 1 ? values[0] : choose(values);
   return value === undefined ? undefined : { value };

@@ -1,6 +1,8 @@
 /**
- * A person takes minutes to decide, and each write of a document replaces all its versions. So the page gets the state that
- * it shows, and sends it back. The decision's record then tells exactly what the person has changed (I641).
+ * The key's state as it was shown to a person. A person takes minutes to resolve a conflict, and meanwhile any write of
+ * the document replaces the versions that were shown. So the client gets the encoded state, and sends it back with the
+ * resolution. The resolution's change record can then say exactly what the person has changed, and writes to other
+ * paths are not lost (I641).
  */
 import { MalformedError, limits, peekContext, type KeyState } from "@kvorum/core";
 import { NodeFailure } from "../base/node-failure.js";
@@ -10,7 +12,7 @@ export function returnable(body: Uint8Array): Uint8Array | undefined {
   return body.length <= limits.shownStateBytesMax ? body : undefined;
 }
 
-/** @throws NodeFailure unless `body` is a state that `context` covers */
+/** Decodes the state that a client has sent back. @throws NodeFailure unless `body` is a state that `context` covers */
 export function returnedState(keys: NodeKeys, body: Uint8Array, context: Uint8Array): KeyState {
   try {
     const state = keys.stateOf(body);

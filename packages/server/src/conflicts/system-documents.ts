@@ -8,7 +8,7 @@ import type { Name, NodeKeys } from "./node-keys.js";
 
 export interface DocumentKind<T> {
   readonly empty: T;
-  /** Should let pass what later releases add. */
+  /** The schema should accept unknown fields, which later releases may add. */
   readonly schema: z.ZodType<T>;
   /** Must be commutative, associative and idempotent, because siblings are merged in any order. */
   merge(a: T, b: T): T;
@@ -27,10 +27,10 @@ export async function readDocument<T>(keys: NodeKeys, name: string, kind: Docume
   return { value: versions.reduce((a, b) => kind.merge(a, b), kind.empty), context };
 }
 
-/** `ttlSeconds`: 0 if the document never expires. */
 /**
- * What the schema makes of a document; undefined if it is invalid, which then counts as missing. Clients of a cluster without tokens can write over these
- * documents, and a member that errs can do so in any cluster.
+ * Parses a stored document, and returns it in a list of one; undefined if it is invalid, so that it counts as missing.
+ * A bad document must not break the inbox: clients of a cluster without tokens can overwrite these documents, and so
+ * can a faulty member in any cluster.
  */
 export function parsed<T>(schema: z.ZodType<T>, value: Uint8Array): [T] | undefined {
   try {
@@ -40,6 +40,7 @@ export function parsed<T>(schema: z.ZodType<T>, value: Uint8Array): [T] | undefi
   }
 }
 
+/** Replaces a document by the result of `change.to`. With a `ttlSeconds` of 0, it never expires. */
 export async function changeDocument<T>(
   keys: NodeKeys,
   name: string,

@@ -15,12 +15,18 @@ import { NodeFailure } from "../base/node-failure.js";
 
 export interface TableName {
   readonly name: string;
-  /** The values of the key attributes, as an SDK writes them. The stored names of numbers and bytes are not readable. */
+  /**
+   * The values of the item's key attributes, as an SDK writes them. People need these, because the names under which
+   * numeric and binary keys are stored are not readable.
+   */
   readonly key: string;
   readonly sort?: string | undefined;
 }
 
-/** Undefined outside of tables, and for a name in a request that no item of the table can have. */
+/**
+ * The table's name and the key values for a stored item. Undefined if the bucket holds no table, or if the stored name
+ * is not valid for the table's key.
+ */
 export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<Name, "bucket">): TableName | undefined {
   if (table === undefined) return undefined;
   try {
@@ -33,7 +39,10 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
   }
 }
 
-/** The write as the table stores it (I407). @throws NodeFailure if SDKs could not read the result */
+/**
+ * Checks that a resolution's value is a valid item with an unchanged key, and returns the write in the form that the
+ * table stores (I407). @throws NodeFailure if SDKs could not read the result
+ */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
   if (write.value === undefined) return { ...write, isOfTable: true };
   const refusal = (why: string): NodeFailure =>
@@ -54,11 +63,11 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
   const { key, sort } = namesOfKey(table.key, item);
   if (key !== name.key || sort !== name.sort) throw refusal("its key attributes can't be changed");
   if (itemSize(item) > ITEM_BYTES_MAX) throw refusal(`an item has at most ${ITEM_BYTES_MAX} bytes`);
-  // An item expires by its table's attribute only.
+  // The write has no TTL of its own, because a table's item expires only by the table's TTL attribute.
   return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
 }
 
-/** Why no table can have these attributes; undefined if one can. */
+/** Why this JSON is not a valid DynamoDB item for any table; undefined if it is one. */
 export function attributesProblem(json: string): string | undefined {
   try {
     canonicalItemBytes(Buffer.from(json));
@@ -69,12 +78,16 @@ export function attributesProblem(json: string): string | undefined {
 }
 
 function reasonOf(error: unknown): string {
-  // Amazon's texts about the form name the tokens of its parser.
+  // The message of a SerializationException imitates Amazon's, which speaks of its parser's tokens and does not help a
+  // person. An example is shown instead.
   const isOfContent = error instanceof DynamoError && error.type !== "SerializationException";
   return isOfContent ? error.message : 'items are JSON such as {"name":{"S":"Ada"},"age":{"N":"36"}}';
 }
 
-/** The attributes whose values no version has. The others may be older than an index that they do not fit. */
+/**
+ * The attributes of `item` whose values none of the versions has. Only these are checked against the indexes, because
+ * an existing value may be older than an index whose key type it does not fit.
+ */
 function newIn(item: Item, versions: readonly Sibling[]): Item {
   const known = versions.filter(({ deleted }) => !deleted).map(({ value }) => decodeItem(value));
   const isNew = (name: string): boolean => !known.some((each) => equalValues(attributeOf(each, name), item[name]));

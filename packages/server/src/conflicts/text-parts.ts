@@ -1,4 +1,7 @@
-/** Cuts a merge of texts into runs of lines that a person can pick. All texts here have line feeds only. */
+/**
+ * Splits a merge of texts into runs of lines, for each of which a person can choose a version. The line ends of all
+ * texts here have been normalized to line feeds.
+ */
 import { textHunks, type TextHunk } from "@kvorum/client/internal";
 import type { Merge, OpenPath } from "@kvorum/core";
 import { withPlainLineEnds, type Group, type Part } from "@kvorum/core/checks";
@@ -6,7 +9,10 @@ import { isWoven, wovenOffers } from "./offers.js";
 
 type Judged = Omit<Part, "id" | "name" | "values"> & Partial<Pick<Part, "values">>;
 
-/** `rule`: that of the whole value. `woven`: the answers to its questions have lines of several versions. */
+/**
+ * Splits the merge of `texts`, whose common ancestor is `old` if that is known. `rule` is the merge rule for the whole
+ * value. In the result, `woven` says that the offered texts combine lines of several versions (offers.ts).
+ */
 export function textParts(
   merge: Merge,
   texts: readonly string[],
@@ -24,7 +30,10 @@ function withPlainCandidates(open: OpenPath): OpenPath {
   return { ...open, candidates };
 }
 
-/** The questions are the lines in which the candidates differ. All others are as the merge has made them. */
+/**
+ * The rows for a conflict whose offered texts combine lines of several versions. The lines in which those texts differ
+ * are the conflicts. All other lines are shown as the merge has made them.
+ */
 function amongOffers(open: OpenPath, texts: readonly string[], old: string | undefined): Group {
   const offers = wovenOffers(open, texts) as readonly string[];
   const holders = open.candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b);
@@ -39,12 +48,16 @@ function amongOffers(open: OpenPath, texts: readonly string[], old: string | und
   });
 }
 
-/** For a clean merge, and for a question whose candidates are the versions themselves. */
+/**
+ * The rows from comparing the versions' own texts. This is for a merge without a conflict, and for a conflict whose
+ * choices are the unchanged versions.
+ */
 function compared(merge: Merge, texts: readonly string[], old: string | undefined, rule?: string): Group {
   const [open] = merge.open;
   const result = open === undefined && typeof merge.value === "string" ? withPlainLineEnds(merge.value) : undefined;
   if (old !== undefined) {
-    // A version that is no candidate has no change that the others have not seen.
+    // A version that is not among the conflicting values has no change that the others have not seen, so it counts as
+    // equal to the ancestor.
     const isStale = (at: number): boolean => open?.candidates.some(({ versions }) => versions.includes(at)) === false;
     const sides = texts.map((text, at) => (isStale(at) ? old : text));
     const hunks = textHunks(old, sides);
@@ -66,7 +79,10 @@ function threeWays({ ancestor, texts, merged }: TextHunk): Judged {
     : { state: "merged", ancestor, changedBy, result: merged };
 }
 
-/** Lines are counted in the text that the others were compared with. */
+/**
+ * Turns the hunks of a comparison into rows. Their line numbers refer to the base text, with which the others were
+ * compared.
+ */
 function groupOf(hunks: readonly TextHunk[], judge: (hunk: TextHunk) => Judged): Group {
   let line = 1;
   const parts = hunks.map((hunk): Part => {

@@ -1,7 +1,7 @@
 /**
- * Takes a decision back, and nothing else (I238). That no other version stands is not enough for this: a later
- * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
- * last write.
+ * Undoes a resolution, without reverting any other write (I238). It is not enough that the key holds no other version:
+ * a later write may have expired, and a later delete's tombstone may be gone. So the key's state must show that the
+ * resolution was its last write.
  */
 import {
   asRestoring,
@@ -20,7 +20,7 @@ import { remember } from "./history.js";
 import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
 import type { Name, NodeKeys } from "./node-keys.js";
 
-/** The key has changed since the decision, or another decision followed. */
+/** Thrown if an undo is refused, because the key was changed or resolved again after the resolution. */
 export class ChangedSince extends Error {
   override readonly name = "ChangedSince";
 }
@@ -34,15 +34,16 @@ const WAS_CONCURRENT = "it was concurrent with another write, which an undo woul
 const TRIES_MAX = 3;
 
 /**
- * Restores the versions that a decision replaced in one write, each with its type, expiry and history, and returns the number
- * of values. Repeating it has no further effect.
+ * Restores the versions that a resolution replaced in one write, each with its type, expiry and history, and returns
+ * the number of values. Repeating it has no further effect.
  */
 export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
   for (let tries = 1; ; tries++) {
     try {
       return await undoAsRead(keys.renewed(), name, id, by);
     } catch (error) {
-      // The owner has found the key in another state. The next read tells whether that forbids the undo.
+      // `condition-failed` means that the key's owner has another state than the one that was read. The next attempt
+      // reads the key again, and finds out whether that state forbids the undo.
       if (!(error instanceof NodeFailure) || error.problem.code !== "condition-failed") throw error;
       const detail = "the key's replicas do not agree yet; try again";
       if (tries === TRIES_MAX) throw new NodeFailure({ ...error.problem, code: "overloaded", detail });
@@ -68,10 +69,12 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   if (due.length > 1 && keys.keepsLastWrite(name.bucket)) {
     throw new ChangedSince(`the bucket keeps only the last write now, and cannot hold ${due.length} versions`);
   }
-  // Release 0.1 marked a decision as undone before it restored the versions, so its undo may be unfinished.
+  // A resolution that is marked as undone needs nothing more, unless release 0.1 wrote its record, which then lacks
+  // `wrote`. That release set the mark before it restored the versions, so its undo may be unfinished.
   if (resolution.undone !== null && known.wrote !== undefined) return values;
 
-  // The context is stored first: it tells that the undo has begun, and all attempts name their versions by it.
+  // The undo's context is stored before the versions are written. It shows a retry that the undo has begun, and lets
+  // every attempt derive the same operation IDs for the restored versions.
   const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
   if (known.undoneWith === null) {
     const begin = (now = known): KeyRecord => {
@@ -105,7 +108,10 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   return values;
 }
 
-/** An earlier release may have restored some of the versions. Then all are written again, under the second half of these names. */
+/**
+ * The idempotency keys of an undo's versions: two for each. The second half is for finishing an undo that an earlier
+ * release left incomplete. All versions are then written again, and must not be mistaken for retries.
+ */
 function namesOfUndo(id: string, versions: number): string[] {
   return Array.from({ length: 2 * versions }, (_, at) => undoWrite(id, at));
 }
@@ -117,7 +123,10 @@ function named(keys: NodeKeys, name: Name, version: Restoring, operation: string
   return { ...version, operation: asRestoring(keys.node.operationOf(operation, { ...put, id: keys.keyOf(name).id })) };
 }
 
-/** If the decision gave the key its first value, a delete takes it back. */
+/**
+ * The writes that restore these versions, each with its index. If there are none, the resolution gave the key its first
+ * value, and a delete undoes it.
+ */
 async function writesThatRestore(
   keys: NodeKeys,
   versions: readonly Sibling[],
@@ -135,7 +144,10 @@ async function writesThatRestore(
   }));
 }
 
-/** @throws ChangedSince unless `now` follows from `before` by the decision, and by its undo if that has begun */
+/**
+ * @throws ChangedSince unless the only writes between the states `before` and `now` are the resolution itself and its
+ * undo
+ */
 function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn: (version: Sibling) => boolean): void {
   const versions = versionsOf(now);
   const other = versions.toSorted(compareAge).findLast((version) => !isOwn(version));
@@ -144,13 +156,16 @@ function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn:
   }
   const isOnlyWrite = writesBetween(before, now) === 1;
   if (versions.length > 0) {
-    // With last-write-wins, the decision has also replaced a write that came after its record was stored.
+    // With last-write-wins, the resolution may also have replaced a write that arrived after the state for undo was
+    // stored. An undo would not restore that write, so it is refused.
     if (known.replacedAll !== true || known.undoneWith !== null || isOnlyWrite) return;
     throw new ChangedSince("another client wrote this key at the same time");
   }
-  // The decision's value has expired, and the key's clock is still there.
+  // The key has no version, because the resolution's value has expired. Its vector clock remains, and shows that there
+  // was no other write, so the undo is allowed.
   if (isOnlyWrite && known.undoneWith === null && now.vector.compare(before.vector) === "after") return;
-  // The decision's own tombstone is gone. No later write can have seen the versions that it deleted.
+  // The resolution was a delete, and its tombstone has been garbage-collected with the key's clock. The undo is
+  // allowed, because no later write can have seen the versions that it deleted.
   if (known.wrote === "delete" && now.vector.isEmpty && known.resolutions[0]?.undone === null) return;
   throw new ChangedSince("this key was deleted or has expired since");
 }
@@ -160,13 +175,16 @@ function writesBetween(before: KeyState, now: KeyState): number {
   return countEvents(now.vector) - countEvents(now.vector.intersection(before.vector));
 }
 
-/** The versions that the last decision replaced, the oldest first. */
+/** The versions that the last resolution replaced, oldest first. */
 function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, before: KeyState): readonly Sibling[] {
   if (known.replacedAll === true) return conflictStory(bucket, before, 0).versions;
   return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
 }
 
-/** If an undo has written all of `versions`, returns them as they were first written. */
+/**
+ * If an undo has restored all of `versions`, returns their originals, with the writers and times that they first had.
+ * Otherwise undefined.
+ */
 export async function restoredFrom(
   keys: NodeKeys,
   name: Name,

@@ -51,7 +51,7 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
     spaceTarget: limits.storeSpaceTarget,
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
-    // The lists that the log holds while it opens may be as large as the cache, which is still empty at that time.
+    // Recovery may use the cache's share of memory for the index files that it reads, as the cache is still empty.
     listsBytesMax: sizes?.cacheBytes ?? ampleMemory.storeCacheBytes,
     ...gatherBatches(),
     ...sizes,
