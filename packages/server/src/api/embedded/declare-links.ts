@@ -1,16 +1,19 @@
-/** Makes or renews the links that `open` was given, without calling another site (I655). */
+/** Creates or renews the links that were passed to `open`, without waiting for another site (I655). */
 import { KvorumError, reasonOf, untilAnswered, warn } from "@kvorum/client/internal";
 import type { LinkChange, LinkView, StandingOrder } from "@kvorum/core";
 import { linkError } from "./link-options.js";
 import type { LinkAccess } from "./link-access.js";
 
-/** `isAlone`: the node is its cluster's only member. @throws ConfigError, or KvorumError if the cluster can't make a new link now. */
+/**
+ * `isAlone` says that this node is its cluster's only member. @throws ConfigError for an invalid link, or KvorumError
+ * if the cluster cannot create a new link now.
+ */
 export async function declareLinks(
   access: LinkAccess,
   orders: ReadonlyMap<string, StandingOrder>,
   isAlone: boolean,
 ): Promise<void> {
-  // All are checked before the first is changed.
+  // All links are checked before the first is changed, so that an invalid one leaves none half applied.
   const due = [];
   for (const [name, order] of orders) {
     const change = await access
@@ -23,7 +26,8 @@ export async function declareLinks(
   for (const { name, order, change } of due) {
     const add = (): Promise<LinkView> =>
       access.ask((admin, reply) => admin.add(name, { ...order, merge: change === "merging" && "first" }, reply));
-    // Members that start one after another have no majority at first. Only a new link must precede the program's writes.
+    // A renewal runs in the background, because it needs a majority, which members that start one after another do not
+    // have at first. Other changes are awaited, since a new link must exist before the program writes.
     if (isAlone || change !== "renewal") await add().catch(refuse(name));
     else
       untilAnswered(add, access).catch((error: unknown) => {

@@ -1,9 +1,12 @@
 /** The promises `failed` and `departed` of an embedded node. */
 
 /**
- * Resolves when an event happens. If the node ends without it, code that waits for the promise must go on, or the process would end with
- * code 13. But a callback such as `failed.then(() => process.exit(1))` must not run at each `close`. So the promise then resolves with
- * undefined only if it is awaited: itself or a promise that `then` has made of it, also through `Promise.race` and the like.
+ * A promise for an event that may never happen, such as the node's failure. If the node ends without the event, code
+ * that awaits the promise must continue, or Node.js would exit with code 13 (an unsettled top-level await). But a
+ * callback such as `failed.then(() => process.exit(1))` must not run at each `close`.
+ *
+ * So without the event, the promise resolves with undefined only if something awaits it: directly, through a promise
+ * that `then` has derived from it, or through `Promise.race` and the like.
  */
 export class Ending<T> extends Promise<T> {
   #onAwaited = (): void => {};
@@ -32,7 +35,10 @@ export class Ending<T> extends Promise<T> {
   }
 }
 
-/** `await`, `Promise.race` and the like pass functions of the engine, which have neither a name nor source text. */
+/**
+ * Whether a callback of `then` comes from `await`, `Promise.race` or the like. These pass built-in functions of the
+ * engine, which have neither a name nor source text.
+ */
 function isBuiltIn(callback: unknown): boolean {
   return typeof callback === "function" && callback.name === "" && String(callback).includes("[native code]");
 }

@@ -1,4 +1,6 @@
-/** The one place where an embedded program is asked for the rights of its token (I156). */
+/**
+ * The one place where the calls of a program with an embedded node are checked against its token's permissions (I156).
+ */
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
   ALL_BUCKETS,
@@ -43,7 +45,7 @@ interface Guarding extends Pick<NodeApi, "names"> {
  */
 export function guardedApi(api: EmbeddedApi, { access, names, primitives, token }: Guarding): EmbeddedApi {
   if (token === undefined) return api;
-  /** Calls `run`, or answers with a refusal. */
+  /** Calls `run` if the token has the permissions `needs` on these keys, and otherwise replies with an error. */
   const guard = <T>(needs: Needs, bucket: string, keys: Keys, reply: Reply<T>, run: () => void): void => {
     const caller = access.identify({ token });
     const refusal = refusalOf(caller, needs, bucket, keys);
@@ -80,7 +82,7 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
       else reply(fail(refused.code, refused.detail));
     },
     watches: {
-      // Again with the answer, because the token may be revoked while the request waits.
+      // The permissions are checked again before the reply, because the token may be revoked while the watch waits.
       watch: (query, reply, hangup) => {
         const guarded = (run: () => void): void =>
           guard(rightsToWatch(query), query.bucket, keysToWatch(query), reply, run);

@@ -1,4 +1,7 @@
-/** A program's way to the links of its node: with the rights of its token, in its own words, and only until the node ends. */
+/**
+ * Gives a program access to the links of its embedded node. It checks the token's permissions, rewords errors to name
+ * methods instead of commands, and fails calls once the node has ended.
+ */
 import {
   ClosedError,
   errorOf,
@@ -34,7 +37,10 @@ export class LinkAccess {
     void ended.then((why) => this.#ended.abort(new NodeEndedError(why)));
   }
 
-  /** A token for some buckets changes only links of those (I654). */
+  /**
+   * Throws unless the node is running and the token has the permission `right`. A token that is limited to some buckets
+   * may change only links whose `buckets` are all among them (I654).
+   */
   require(right: LinkRight, buckets: readonly string[] = []): void {
     if (this.closed.aborted) throw new ClosedError();
     this.#ended.signal.throwIfAborted();
@@ -71,7 +77,10 @@ export class LinkAccess {
     return pause(ms, { closed: this.closed, signal });
   }
 
-  /** Writes succeed also while a link needs a person, so a program that never asks would not notice it. */
+  /**
+   * Emits a process warning, once, for each link that is blocked or has diverged. Local writes still succeed in those
+   * states, so a program that never asks for the status would not notice that replication has stopped.
+   */
   warnOfHalts(): void {
     if (this.closed.aborted) return;
     for (const { name, state, reason } of this.node.links.list()) {
@@ -88,7 +97,10 @@ export class LinkAccess {
   }
 }
 
-/** A linked bucket refuses these changes, with advice about its link. */
+/**
+ * Rewords the errors of changing or deleting a bucket. For a linked bucket they advise `kvorum link` commands, for
+ * which an embedding program has methods instead.
+ */
 export function wordedApi(api: EmbeddedApi): EmbeddedApi {
   return {
     ...api,

@@ -1,4 +1,4 @@
-/** The option `links` of `open`, with the checks that need no data folder. */
+/** The option `links` of `open`, and those of its checks that can run before the data directory is opened. */
 import { refuseUnknown } from "@kvorum/client/internal";
 import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, linkPrefixProblem } from "@kvorum/core";
 import type { StandingOrder } from "@kvorum/core";
@@ -18,11 +18,14 @@ export interface LinkOptions {
   readonly prefix?: string | undefined;
   /** The invitation's `--read-only`. All writes to these buckets are refused with `bucket-linked`. */
   readonly readOnly?: boolean | undefined;
-  /** The certificate of the other site's authority in PEM, if the system does not trust it. */
+  /** The certificate of the other site's certificate authority in PEM, if the system does not trust it. */
   readonly ca?: string | Uint8Array | undefined;
   /** Allows `http://` beyond loopback, where others can read the token and the data. */
   readonly insecure?: boolean | undefined;
-  /** Allows buckets that have keys already. It applies only when the link is first made, so it can stay in the program. */
+  /**
+   * Allows linking buckets that already have keys. It applies only when the link is first made, so it can stay in the
+   * program.
+   */
   readonly merge?: boolean | undefined;
 }
 
@@ -31,7 +34,10 @@ const isTexts = (value: unknown): boolean => Array.isArray(value) && [...value].
 const isFlag = (value: unknown): boolean => value === undefined || typeof value === "boolean";
 const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]";
 
-/** The messages quote no value, because a token may stand in the wrong place. */
+/**
+ * For each option, what it must be in words, and its check. The error messages quote no value, because a token may have
+ * been passed as the wrong option.
+ */
 const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: unknown) => boolean]> = {
   to: ["an address such as https://hq.example, or a list of them", (value) => isText(value) || isTexts(value)],
   token: ["the text that `kvorum link invite` has printed", isText],
@@ -43,7 +49,7 @@ const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: u
   merge: ["true or false", isFlag],
 };
 
-/** By name. @throws ConfigError */
+/** Validates the option `links`, and returns each link's settings by its name. @throws ConfigError */
 export function linkOrdersOf(links: unknown, isNodeInsecure: boolean): Map<string, StandingOrder> {
   const orders = new Map<string, StandingOrder>();
   if (links === undefined) return orders;

@@ -1,8 +1,14 @@
-/** The core's advice about links names commands. No command reaches a node without a port, so its program is told the calls. */
+/**
+ * Rewords the core's advice about links, which names `kvorum` commands, so that it names the methods of an embedded
+ * node. The command line cannot reach a node that has no port.
+ */
 
 const COMMAND = /`kvorum link (add|list|wait|resync|remove)\b([^`]*)`/g;
 
-/** `kvorum link invite` stays, because the other site runs it. */
+/**
+ * Replaces the commands in `text` by method calls. `kvorum link invite` stays, because it is the other site that runs
+ * it.
+ */
 export function inCalls(text: string): string {
   return text
     .replaceAll(COMMAND, (_, verb: string, rest: string) => callOf(verb, rest.split(" ").filter(Boolean)))

@@ -5,22 +5,31 @@ import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
 import type { LinkAccess } from "./link-access.js";
 
 export interface LinkWaitOptions {
-  /** Milliseconds, a text such as `"30s"`, or `Infinity` (default: ten minutes). */
+  /** How long to wait: milliseconds, a duration such as `"30s"`, or `Infinity` (default: ten minutes). */
   readonly timeout?: Duration | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface LinkResyncOptions {
-  /** Ends `diverged` by keeping the data of both sites. Keys whose tombstones are gone at one of them come back. */
+  /**
+   * Repairs a link in the state `diverged` by keeping the data of both sites. A deleted key comes back if its tombstone
+   * has already been garbage-collected.
+   */
   readonly merge?: boolean | undefined;
 }
 
 const WAIT_MS = 10 * 60_000;
 const LOOK_MS = 50;
-/** If the other site has just ended `diverged`, this one learns it only with the next connection. */
+/**
+ * How long `wait` tolerates the state `diverged` before it fails. The other site may just have repaired the link, which
+ * this site learns only with the next connection.
+ */
 const DIVERGED_MS = 5_000;
 
-/** With a token, `list` and `wait` need the right `observe`, and the others `administer`. An unknown name gives `not-found`. */
+/**
+ * With a token, `list` and `wait` need the permission `observe`, and the other methods `administer`. An unknown link
+ * name gives `not-found`.
+ */
 export class EmbeddedLinks {
   readonly #access: LinkAccess;
 
@@ -51,7 +60,8 @@ export class EmbeddedLinks {
       signal?.throwIfAborted();
       const view = access.views("observe").find((each) => each.name === name);
       if (view === undefined) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
-      // The start is worked out anew each time, because a machine often sets its clock when the network returns.
+      // The call's start in the cluster's time is recomputed in each round, from the time waited so far. A machine
+      // often corrects its wall clock when the network returns, which would make a stored start wrong.
       const status = access.statusOf(view);
       const waitedMs = performance.now() - startMs;
       if (view.syncedAtMs > access.node.links.nowMs() - waitedMs + 1) return status;

@@ -1,4 +1,7 @@
-/** Keeps an embedded program that was opened with a grant within its user's share of the node (decision 93). Its rights are checked before. */
+/**
+ * Keeps an embedded program that was opened with a grant within its user's fair share of the node (decision 93).
+ * Permissions are checked before this, in guarded-api.ts.
+ */
 import { systemClock, type EmbeddedApi } from "@kvorum/client/internal";
 import {
   isGrant,
@@ -25,7 +28,7 @@ interface Sharing extends Pick<NodeApi, "shares"> {
 export function sharedApi(api: EmbeddedApi, { access, shares, token = "" }: Sharing): EmbeddedApi {
   if (!isGrant(token)) return api;
   let known: Caller | undefined;
-  /** Undefined while the cluster asks for no credentials. */
+  /** The grant's user; undefined while the cluster requires no credentials. */
   const userNow = (): Caller | undefined => {
     const caller = known ?? access.identify({ token });
     return caller?.isGrant === true ? (known = caller) : undefined;
@@ -40,7 +43,10 @@ export function sharedApi(api: EmbeddedApi, { access, shares, token = "" }: Shar
     if (user === undefined) return run(timeoutMs, reply);
     shares.inTurn(user, { ...work, timeoutMs }, reply, (answer, waitedMs) => run(timeoutMs - waitedMs, answer));
   };
-  /** The request is made anew in its turn, because the key's owners may have changed, and the wait is no latency of the node. */
+  /**
+   * Queues a request for one key in the user's share. The `Request` is created anew after the wait, because the key's
+   * owners may have changed, and because the wait must not count as the node's latency.
+   */
   const ofKey = <T>(
     work: Work,
     { key, deadlineAtMs }: Request,

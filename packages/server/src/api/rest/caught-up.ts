@@ -1,8 +1,14 @@
-/** Holds back requests while a member may have missed a token, a table or a bucket's settings, before its start or in a pause (I445). */
+/**
+ * Holds back requests until this member has caught up with the others' metadata. While it was down or paused, it may
+ * have missed a change to a token, a table or a bucket's settings (I445).
+ */
 import type { Needs, Reply } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 
-/** Health, metrics and the views of the cluster never wait: an operator needs them most when the member hears no other. */
+/**
+ * Whether the request must wait until this member has caught up. Health checks, metrics and the cluster's status never
+ * wait: an operator needs them most when the member can reach no other.
+ */
 export function mustWait({ api }: Exchange, needs: Needs): boolean {
   return needs !== "nothing" && needs !== "observe" && !api.node.isCaughtUp();
 }
@@ -12,17 +18,20 @@ export function whenCaughtUp(exchange: Exchange, step: () => void): void {
   node.whenCaughtUp(afterWait<void>(exchange, step), Math.min(waitMsOf(exchange), limits.clockWaitMs));
 }
 
-/** Runs `step` when a majority of the members was heard, or was not (I520). */
+/**
+ * Fetches the latest metadata from a majority of the members, and then calls `step` with whether that succeeded. A
+ * member does this before it reports that something, such as a bucket's setting, does not exist (I520).
+ */
 export function whenHeard(exchange: Exchange, step: Reply<true>): void {
   exchange.api.node.confirm(waitMsOf(exchange), afterWait(exchange, step));
 }
 
-/** A request waits for at most half of the time that it has left. */
+/** How long a request may wait for other members here: half of the time that it has left. */
 function waitMsOf({ timeoutMs, waitedMs }: Exchange): number {
   return Math.max(0, timeoutMs - waitedMs) / 2;
 }
 
-/** The time of the wait is not given to the request again. */
+/** Wraps `step`, so that the time until it is called is deducted from the request's timeout. */
 function afterWait<T>(exchange: Exchange, step: (result: T) => void): (result: T) => void {
   const { clock } = exchange.api;
   const sinceMs = clock.monotonicMs();

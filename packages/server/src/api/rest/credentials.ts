@@ -1,4 +1,6 @@
-/** Reads the token or client certificate of a request, and checks the sender's rights if the path names no bucket. */
+/**
+ * Reads the token or client certificate of a request, and checks the sender's permissions if the path names no bucket.
+ */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { certifiedBy } from "@kvorum/client/internal";
@@ -8,7 +10,7 @@ import { ProblemError } from "./problem.js";
 
 const BEARER = /^Bearer +([\x21-\x7e]+) *$/i;
 
-/** The names in the certificates of clients that send no token. */
+/** For each connection whose client sends no token, the name in its TLS certificate, so that this is read only once. */
 const certificates = new WeakMap<Socket, string>();
 
 export function credentialOf({ headers, socket }: IncomingMessage): Credential {
@@ -30,8 +32,9 @@ function certificateOf(socket: Socket): string | undefined {
 }
 
 /**
- * What a request is about, if its path names no bucket. A token for a single bucket or table
- * need not name it. @throws ProblemError if the client has no right on it
+ * The bucket that a request is about, for routes whose path names none. `named` comes from the query or the body, and
+ * may be left out if the token is for a single bucket or table. @throws ProblemError if the client lacks the
+ * permissions on it
  */
 export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): Scope {
   const scope = scopeOf(exchange.caller, needs, named);
@@ -39,13 +42,16 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
   return scope;
 }
 
-/** For requests that show or change keys of any bucket. @throws ProblemError if the client has rights on some buckets only */
+/**
+ * Requires the permission on all buckets, for requests that may show or change keys of any. @throws ProblemError if the
+ * client has it only on some
+ */
 export function requireAll(exchange: Exchange, right: Right): void {
   if (!hasAll(exchange, right))
     throw new ProblemError("forbidden", `${refusalText("forbidden", right)} on all buckets`);
 }
 
-/** Whether the sender may do this with all buckets, also those that it does not know. */
+/** Whether the sender has the permission on all buckets, and not only on some named ones. */
 export function hasAll({ caller }: Exchange, right: Right): boolean {
   return caller.may(right, ALL_BUCKETS);
 }

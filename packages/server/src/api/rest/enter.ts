@@ -1,6 +1,6 @@
 /**
- * The entry for all requests of the REST API. Here the requests of unknown web pages are refused (I120), and those of clients
- * without the right that the route needs (I156).
+ * The checks that every request of the REST API passes first. They reject requests from unknown web pages (I120), and
+ * from clients without the permission that the route needs (I156).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { distrustOf } from "@kvorum/client/internal";
@@ -20,10 +20,10 @@ import type { Reach, Route } from "./routes.js";
 import { parseTarget } from "./target.js";
 import { inShare } from "./user-share.js";
 
-/** What is known of a request before it is carried out. */
+/** The parts of a route that are needed to check a request before its handler runs. */
 export type RouteFacts = Pick<Route, "operation" | "needs" | "path" | "reach">;
 
-/** Rights whose use is written to the log. */
+/** The permissions whose use is written to the audit log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
 const TARGET_SHOWN = 200;
 const CORS: CorsRules = {
@@ -85,7 +85,10 @@ function check(exchange: Exchange, entry: RouteFacts, isOfKey: boolean, isConfir
     refuseConditions(request);
 }
 
-/** A write that ignored a misspelled header could keep a value for ever, or replace another one (I1735). */
+/**
+ * Rejects a write with an unknown `Kvorum-` header. Ignoring a misspelled TTL or context could keep a value forever, or
+ * replace the wrong one (I1735).
+ */
 function refuseUnknownHeaders({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD") return;
   for (const name in headers) {
@@ -96,7 +99,10 @@ function refuseUnknownHeaders({ method, headers }: IncomingMessage): void {
   }
 }
 
-/** No route can make a change depend on a date (I382). Beside `If-Match` the date does not count (RFC 9110 §13.1.4). */
+/**
+ * Rejects a write with `If-Unmodified-Since`. No route supports that condition, and it must not be silently ignored
+ * (I382). Together with `If-Match` it is allowed, because RFC 9110 (§13.1.4) says that it then does not count.
+ */
 function refuseDate({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
   if (headers["if-match"] !== undefined) return;
@@ -105,13 +111,19 @@ function refuseDate({ method, headers }: IncomingMessage): void {
   throw new ProblemError("bad-parameter", `the header if-unmodified-since is not taken: ${advice}`);
 }
 
-/** Only keys have versions. Ignoring a condition would carry out a request that its client did not mean (I382). */
+/**
+ * Rejects `If-Match` and `If-None-Match` on a change to anything but a key, since only keys have versions. Ignoring the
+ * condition could make a change that the client did not intend (I382).
+ */
 function refuseConditions({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || (headers["if-match"] ?? headers["if-none-match"]) === undefined) return;
   throw new ProblemError("bad-parameter", "If-Match and If-None-Match are for keys; this request cannot honor them");
 }
 
-/** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
+/**
+ * Checks the request's credential against the route's permissions, and sets `exchange.caller`. A client without a valid
+ * token learns nothing: it gets the same response for every path, bucket and key.
+ */
 function authorize(exchange: Exchange, entry: RouteFacts, isConfirmed: boolean): void {
   const { api, request } = exchange;
   const { needs, path } = entry;
@@ -124,7 +136,8 @@ function authorize(exchange: Exchange, entry: RouteFacts, isConfirmed: boolean):
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";
-    // It was written to the log before the majority was asked.
+    // An unknown token is checked twice, before and after this member has caught up with a majority. Only the first
+    // denial is logged.
     if (!isConfirmed || caller !== undefined) api.access.denied({ ...about, path, why: code });
     const Refused = api.access.isUnheardOf(credentialOf(request)) ? UnconfirmedRefusal : ProblemError;
     const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;

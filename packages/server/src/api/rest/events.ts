@@ -10,14 +10,17 @@ import { ProblemError } from "./problem.js";
 
 /**
  * Makes the document of one kind of event. It is called once a second while a page is open, so it must be cheap. A
- * source that asks other members returns a promise, and is not called again before that has ended. If it gives
- * undefined, the last document stands.
+ * source that asks other members returns a promise, and is not called again until that has settled. If the promise
+ * gives undefined, the previous document stays.
  */
 export type EventSource = () => object | Promise<object | undefined>;
 
 /** How often the server checks for changed events. */
 const TICK_MS = 1_000;
-/** Sent to a page without news, which otherwise would consider the node unreachable. */
+/**
+ * Every this many ticks, a page that gets no event gets an empty comment as a heartbeat. It would otherwise consider
+ * the node unreachable.
+ */
 const SIGN_OF_LIFE_TICKS = 2;
 /**
  * How many bytes may wait for a page that reads slowly. Above this limit the page misses events until it has read; this
@@ -35,7 +38,7 @@ export class Events {
   readonly #listeners = new Set<Listener>();
   /** The newest text of each event. */
   readonly #texts = new Map<string, string>();
-  /** The events whose source has not answered yet. */
+  /** The names of the events whose source has returned a promise that is still pending. */
   readonly #awaited = new Set<string>();
   #cancel: (() => void) | undefined;
   #ticks = 0;
@@ -58,7 +61,8 @@ export class Events {
     }
     exchange.received(WAITING_BYTES_MAX);
     const { access } = exchange.api;
-    // The page stays open for days, and its token may expire or be revoked meanwhile.
+    // The token is checked again at each tick, because a page stays open for days, and its token may expire or be
+    // revoked meanwhile.
     const isAllowed = (): boolean =>
       refusalOf(access.identify(credentialOf(exchange.request)), "observe") === undefined;
     const listener = new Listener(isAllowed);

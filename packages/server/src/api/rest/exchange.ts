@@ -1,4 +1,7 @@
-/** One request of the REST API and its answer. All handlers read the request and send their answer through this class. */
+/**
+ * One request of the REST API and its response. All handlers read the request and send their response through this
+ * class.
+ */
 import type { OutgoingHttpHeaders } from "node:http";
 import {
   everyone,
@@ -32,16 +35,16 @@ import { withWeakTagNamed } from "./keys/conditions.js";
 import type { UpdateAttempts } from "./keys/update-attempts.js";
 import type { Saves } from "./conflicts/saves.js";
 
-/** The tables of DynamoDB's API. All calls throw its errors. */
+/** The REST API's access to the tables of the DynamoDB API. Its methods throw that API's errors (`DynamoError`). */
 export interface Tables {
   readonly catalog: Pick<Catalog, "ofBucket" | "find" | "all">;
   readonly stated: Stated;
-  /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
+  /** Checks that the table exists, and that the request's caller has the operation's permissions on it. */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
   restored(exchange: Exchange, name: string): RestoredTable;
 }
 
-/** The steps of `kvorum restore --table`. Each checks the caller's rights. */
+/** The steps of `kvorum restore --table`. Each checks the caller's permissions. */
 export interface RestoredTable {
   describe(): Promise<object>;
   define(definition: TableDefinition): Promise<object>;
@@ -53,18 +56,18 @@ export interface RestoredTable {
 export interface TableItems {
   scan(after: unknown): Promise<{ readonly Items: readonly unknown[]; readonly LastEvaluatedKey?: object }>;
   put(item: unknown): Promise<unknown>;
-  /** Equal for items that replace each other. Undefined if the item has no valid key. */
+  /** A string that is equal for items with the same primary key. Undefined if the item has no valid key. */
   identityOf(item: unknown): string | undefined;
 }
 
-/** What all handlers use. */
+/** The node and the services that all handlers of the REST API use. */
 export interface RestContext extends HttpContext {
   readonly node: NodeApi;
   readonly metrics: NodeMetrics;
   readonly primitives: Primitives;
   readonly ruleCheck: RuleCheck;
   readonly access: AccessControl & TokenAdmin;
-  /** The open requests of watchers. */
+  /** The watch requests whose event streams are open. */
   readonly watching: Set<Exchange>;
   readonly updateAttempts: UpdateAttempts;
   readonly saves: Saves;
@@ -77,20 +80,29 @@ export interface RestContext extends HttpContext {
   readonly resources?: (() => OwnResources) | undefined;
 }
 
-/** `POST /v1/batch` takes one too, but reports a missed quorum in the result of each operation. */
+/**
+ * The operations whose errors may advise a retry with the same `Idempotency-Key`. A batch accepts that header too, but
+ * is not listed, because it reports a missed quorum in the result of each operation.
+ */
 const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", "delete", "transaction"];
 
-/** An answer keeps its values on the heap while it pauses, so further large ones are printed at once. */
+/**
+ * How many large responses may be serialized in steps at once, with pauses for other requests. Each keeps its values on
+ * the heap while it pauses, so further ones are serialized without a pause.
+ */
 const PAUSING_ANSWERS_MAX = 2;
 let pausingAnswers = 0;
 
 export class Exchange extends HttpExchange<RestContext> {
-  /** Who sent the request. Handlers ask it which buckets an answer may show. */
+  /** Who sent the request. Handlers ask it which buckets a response may show. */
   caller: Caller = everyone;
-  /** `bucket/key`, if the request is about one: its errors begin with it. */
+  /** `bucket/key`, if the request is about one key. The request's error messages begin with it. */
   subject: string | undefined;
 
-  /** Known before the route has checked the parameter, and refused a wrong one. */
+  /**
+   * The request's `timeout` parameter. It is parsed leniently here, because the request queue needs it before the route
+   * has validated the parameters.
+   */
   override get timeoutMs(): number {
     const { query } = parseTarget(this.request.url as string);
     const text = (/(?:^|&)timeout=([^&]*)/.exec(query)?.[1] ?? "").replace(/\+|%20/g, " ");
@@ -101,7 +113,7 @@ export class Exchange extends HttpExchange<RestContext> {
     this.unlessLate(this.api.node, step);
   }
 
-  /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
+  /** Calls the node. If that fails, the error is sent as the response; otherwise `answer` receives the result. */
   ask<T>(question: (reply: Reply<T>) => void, answer: (value: T) => void): void {
     this.asking();
     question((outcome) => {
@@ -110,7 +122,7 @@ export class Exchange extends HttpExchange<RestContext> {
     });
   }
 
-  /** As {@link ask}, for work that throws a `NodeFailure`. */
+  /** Like {@link ask}, for a promise that may reject with a `NodeFailure`. */
   awaits<T>(result: Promise<T>, answer: (value: T) => void): void {
     this.asking();
     result.then(
@@ -119,7 +131,10 @@ export class Exchange extends HttpExchange<RestContext> {
     );
   }
 
-  /** For what the route at `path` needs only with certain parameters. @throws ProblemError */
+  /**
+   * Requires a further permission, which the route at `path` needs only with certain parameters. @throws ProblemError
+   * if the caller lacks it
+   */
   needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {
     const why = refusalOf(this.caller, needs, bucket, keys);
     if (why === undefined) return;
@@ -128,7 +143,7 @@ export class Exchange extends HttpExchange<RestContext> {
     throw new ProblemError(why, refusalText(why, needs, this.caller));
   }
 
-  /** Answers with a JSON document. Caches must not store it, because its content may change at any time. */
+  /** Responds with a JSON document. Caches must not store it, because its content may change at any time. */
   json(status: number, value: unknown): void {
     this.sendPieces(status, jsonPieces(value));
   }

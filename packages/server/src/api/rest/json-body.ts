@@ -10,7 +10,10 @@ import { ProblemError } from "./problem.js";
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The largest batch has fewer parts. A schema makes an issue of each wrong one. */
+/**
+ * The limits on the structure of a JSON body. `parts` counts all members and elements, and allows the largest valid
+ * batch. It is limited because a schema creates an error object for each invalid part.
+ */
 export const USUAL_EXTENT: Extent = { levels: limits.jsonDepthMax, members: 1_000, elements: Infinity, parts: 20_000 };
 const EXCESS = {
   levels: "levels",
@@ -18,11 +21,14 @@ const EXCESS = {
   elements: "elements in one list",
   parts: "members and elements",
 };
-/** How many issues or unknown names an error lists, and how much of each name. */
+/**
+ * How many schema violations or unknown fields an error message lists, and how many characters of each field's name it
+ * shows.
+ */
 const NAMED_MAX = 5;
 const NAME_CHARS_MAX = 80;
 
-/** `example` is shown to a client whose body is no JSON. */
+/** Parses a JSON body, and checks it against `schema`. If it is not JSON, the error message shows `example`. */
 export function readDocument<S extends z.ZodType>(
   schema: S,
   body: Uint8Array,
@@ -32,7 +38,10 @@ export function readDocument<S extends z.ZodType>(
   return checkDocument(schema, withoutPause(parsing(body, most, example)));
 }
 
-/** As `readBody`, but `done` gets what `read` makes of the body. That pauses if the body is large. */
+/**
+ * Like `readBody`, but `done` gets the result of parsing the body with `read`. A large body is parsed in steps, with
+ * pauses for other requests.
+ */
 export function readInSteps<T>(
   exchange: Exchange,
   bytesMax: number,
@@ -67,7 +76,7 @@ function syntaxProblem(body: Uint8Array): string {
   return isUtf8(body) ? `is not JSON${syntaxErrorSuffix(utf8.decode(body))}` : "is not UTF-8";
 }
 
-/** Where and what, in one line: `conflicts: expected one of "siblings"|"lww"`. */
+/** Describes a schema's violations in one line, such as `conflicts: expected one of "siblings"|"lww"`. */
 function describe({ issues }: z.ZodError, schema: z.ZodType): string {
   const known = "shape" in schema ? Object.keys(schema.shape as object) : [];
   const short = (name: PropertyKey): string => abridged(String(name), NAME_CHARS_MAX);

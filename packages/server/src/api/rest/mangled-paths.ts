@@ -1,6 +1,6 @@
 /**
- * Notices paths that a proxy has rewritten, or that begin at a wrong base URL. Such a request must not get 404, which
- * means that the key has no value, and must not reach another key.
+ * Detects paths that a proxy has rewritten, or that come from a wrong base URL. Such a request must not reach another
+ * key. It must not get 404 either, which the client would take to mean that the key has no value.
  */
 import type { IncomingMessage } from "node:http";
 import { ProblemError } from "./problem.js";
@@ -9,7 +9,9 @@ import { decodeSegment, parseTarget } from "./target.js";
 const PROXY =
   "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/deployment.md#the-http-api-and-the-console";
 
-/** For a path without a route. @throws ProblemError if it was meant for a key */
+/**
+ * Examines a path that matches no route. @throws ProblemError with the status 400 if it looks like the path of a key
+ */
 export function refuseMangledKey(path: readonly string[]): void {
   const at = path.findIndex((segment, index) => segment === "kv" && (index === 1 || path[index - 1] === "v1"));
   if (at < 0 || at === path.length - 1) return;
@@ -23,8 +25,9 @@ export function refuseMangledKey(path: readonly string[]): void {
 }
 
 /**
- * A proxy that decodes and tidies paths turns the key `/a` into `a`, and `a/history` into the history of `a`. So a client
- * may repeat the path in `Kvorum-Path`. @throws ProblemError if another one has arrived
+ * A proxy that decodes and normalizes paths turns the key `/a` into `a`, and the key `a/history` into a request for the
+ * history of `a`. To detect that, a client may repeat its path in `Kvorum-Path`. @throws ProblemError if the path that
+ * has arrived differs from that header
  */
 export function refuseChangedPath({ url, headers }: IncomingMessage): void {
   const sent = headers["kvorum-path"];

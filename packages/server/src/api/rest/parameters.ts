@@ -15,24 +15,30 @@ import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
 import type { Query, Target } from "./target.js";
 
-/** How a request on a key is carried out. For undefined values the bucket's settings apply. */
+/** The query parameters of a request for a key. If `r` or `w` is undefined, the bucket's setting applies. */
 export interface QuorumParameters {
   readonly r: QuorumArg | undefined;
   readonly w: QuorumArg | undefined;
   readonly sloppy: boolean;
   /** Read only this node's own copy. */
   readonly local: boolean;
-  /** Return the path of the request through the cluster with the answer. */
+  /** Return the request's trace through the cluster with the response. */
   readonly explain: boolean;
-  /** What a read answers if there are several versions: all of them, their merge, their document, only the newest, or a problem. */
+  /**
+   * What a read returns if there are several versions: all of them, their merge, the merge as a document, only the
+   * newest, or an error.
+   */
   readonly siblings: SiblingsAnswer;
-  /** Refuse a PUT of a document that has missed a version, instead of merging it. */
+  /** Reject a document's PUT if the key has a version that its context does not cover, instead of merging the two. */
   readonly rebase: boolean;
-  /** For an update that asks for its turn: how long it has been losing races. */
+  /** Set for an update that queues with the key's other updates: for how long its attempts have been losing races. */
   readonly lostForMs: number | undefined;
   readonly touch: boolean;
   readonly restore: boolean;
-  /** Whose history a DELETE erases. */
+  /**
+   * Whose history a DELETE erases: its key's, or that of all keys which begin with its key. Undefined for an ordinary
+   * delete.
+   */
   readonly purge: PurgeScope | undefined;
   readonly timeoutMs: number;
 }
@@ -46,11 +52,11 @@ const PURGE_SCOPES = { false: undefined, true: "key", prefix: "prefix" } as cons
 const READ_PARAMETERS = [...WRITE_PARAMETERS, "local"] as const;
 export const siblingsAnswers = ["all", "merge", "document", "newest", "refuse"] as const;
 export type SiblingsAnswer = (typeof siblingsAnswers)[number];
-/** Of the reads of many keys. */
+/** The values of the parameter `siblings` in requests that read many keys. */
 export const itemAnswers = ["all", "merge", "document"] as const;
 export type MergedForm = "merge" | "document";
 
-/** Undefined if items have only their siblings. */
+/** The kind of merge that a read of many keys asks for. Undefined if its items are to have only their siblings. */
 export function mergedFormOf(query: Query): MergedForm | undefined {
   const form = oneOf(query, "siblings", itemAnswers, "all");
   return form === "all" ? undefined : form;
@@ -70,12 +76,12 @@ export function checkedBucket(bucket: string): string {
   return bucket;
 }
 
-/** Of a path `/v1/…/:bucket/:key…` with its parameter `sort`. */
+/** The bucket and key from a path `/v1/…/:bucket/:key…`, and the sort key from the parameter `sort`. */
 export function keyNamesOf(api: RestContext, target: Target): KeyNames {
   return checkedNames(api, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
 }
 
-/** The result has a sort key exactly if the bucket is ordered. */
+/** Validates a bucket, key and sort key. The result has a sort key if and only if the bucket is ordered. */
 export function checkedNames(
   { node }: RestContext,
   names: { readonly bucket: string; readonly key: string; readonly sort?: string | undefined },
@@ -88,7 +94,10 @@ export function checkedNames(
   return isOrdered ? { bucket, key, sort: sort ?? "" } : { bucket, key };
 }
 
-/** For a route whose only parameter is `timeout`, and `sort` if it is about a key. */
+/**
+ * The remaining timeout, for a route whose only parameter is `timeout`, and also `sort` if it is about a key. Other
+ * parameters are rejected.
+ */
 export function onlyTimeoutOf(exchange: Exchange, { path, query }: Target): number {
   const isOfKey = path.length > PLACE_OF_BUCKET + 1 && (path[2] === "kv" || path[2] === "conflicts");
   return timeoutOf(exchange, parseQuery(query, isOfKey ? ["sort", "timeout"] : ["timeout"]));
@@ -115,7 +124,8 @@ export function quorumParametersOf(
   const query = parseQuery(target.query, isRead ? [...READ_PARAMETERS, "lostFor"] : ofWrite);
   checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
-  // A turn makes other writers wait.
+  // Even a read needs the permission to write if it has `lostFor`, because it then takes a turn among the key's
+  // updates, and makes other writers wait.
   if (quorum.lostForMs !== undefined)
     exchange.needs("write", bucket, "/v1/kv/:bucket/:key", { key: keyNamesOf(exchange.api, target).key });
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
@@ -128,13 +138,19 @@ export function quorumParametersOf(
   );
 }
 
-/** The node cannot check this: it does not learn whether the request has asked for fallbacks, or has them by default. */
+/**
+ * Rejects an explicit `sloppy=true` for a strongly consistent bucket. The node cannot check this, because its command
+ * does not say whether `sloppy` was asked for or is the default.
+ */
 export function checkSloppy(api: RestContext, query: Query, bucket: string): void {
   if (query.get("sloppy") === "true" && api.node.bucketConfig(bucket).consistency === "consistent")
     throw new ProblemError("bad-parameter", "a consistent bucket has no fallbacks: leave out sloppy=true");
 }
 
-/** `bucket` is empty if the request is about several. */
+/**
+ * Parses the quorum and the other options of a request for keys. `bucket` is empty if the request is about several
+ * buckets.
+ */
 export function quorumsOf(exchange: Exchange, query: Query, bucket: string): QuorumParameters {
   const { api } = exchange;
   return {
@@ -153,7 +169,10 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
   };
 }
 
-/** Only a caller that could remove the bucket's schema may pass it by. For others, the parameter has no effect. */
+/**
+ * Whether the write skips the bucket's schema (`restore=true`). That is only for callers who could remove the schema
+ * anyway. For others, the parameter has no effect.
+ */
 export function isRestore({ caller }: Exchange, query: Query, bucket: string): boolean {
   return flag(query, "restore", false) && caller.may("configure", bucket);
 }
@@ -235,7 +254,7 @@ export function flag(query: Query, name: string, unless: boolean): boolean {
   throw new ProblemError("bad-parameter", `${name} is true or false, not ${JSON.stringify(text)}`);
 }
 
-/** A field of a JSON body that is a number of seconds, or a duration. */
+/** Converts a field of a JSON body, given in seconds or as a duration such as "7d", to milliseconds. */
 export function msOfSeconds(name: string, given: number | string): number {
   const ms = typeof given === "number" || /^\d+$/.test(given) ? Number(given) * 1_000 : parseDuration(given);
   if (ms !== undefined && ms <= limits.ttlSecondsMax * 1_000) return Math.round(ms);

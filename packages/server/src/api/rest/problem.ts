@@ -6,7 +6,7 @@ import { abridged, type Failure, type FailureCode } from "@kvorum/core";
 import type { Answer } from "../../network/http/refusal.js";
 import { jsonBytes } from "../../values/json-pieces.js";
 
-/** Failures of the node have the same name here. The others occur only over HTTP. */
+/** The names of all errors. The node's failure codes keep their names here, and the others occur only over HTTP. */
 export type ProblemName =
   | FailureCode
   | "changed-since"
@@ -79,13 +79,15 @@ export interface Problem extends Omit<Failure, "code"> {
   readonly code: ProblemName;
   /** The indexes of a transaction's operations whose condition has failed. */
   readonly failed?: readonly number[];
-  /** The paths that a merge leaves open. */
+  /** The paths at which a merge has unresolved conflicts. */
   readonly paths?: readonly { readonly path: string; readonly kind: string }[];
-  /** If a write of a document has missed a version: the fields `merged` and `paths` of the document now. */
+  /**
+   * If a document's write was based on an outdated version: the fields `merged` and `paths` of the current document.
+   */
   readonly current?: object | undefined;
 }
 
-/** Thrown when a request is invalid. The client receives the problem as its answer, and nothing was changed. */
+/** Thrown when a request is invalid. The client receives the problem as its response, and nothing was changed. */
 export class ProblemError extends Error {
   override readonly name = "ProblemError";
   readonly problem: Problem;
@@ -96,7 +98,11 @@ export class ProblemError extends Error {
   }
 }
 
-/** Rests only on what this member has not heard of. The request begins again when a majority was heard, so it must have done nothing yet (I520). */
+/**
+ * A rejection that may be wrong, because it rests only on this member not knowing of something, such as a new token or
+ * table. The member then catches up with a majority, and runs the request again (I520). So a handler may throw this
+ * only before it has done anything.
+ */
 export class UnconfirmedRefusal extends ProblemError {}
 
 export const PROBLEM_TYPE = "application/problem+json";
@@ -114,18 +120,19 @@ const SAME_WRITE = "with the same Idempotency-Key another attempt is the same wr
 
 function detailOf({ code, detail: said, effect }: Problem, method: string | undefined, takesKey: boolean): string {
   const isChange = changesSomething(method);
-  // A PUT or a DELETE reads what it replaces with the quorum of its bucket.
+  // The advice to lower `r` is removed for writes other than PATCH. A PUT or a DELETE ignores that parameter, and reads
+  // with its bucket's quorum.
   const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
-  // These have no idempotency key, and say themselves what to do.
+  // An administrative change takes no idempotency key, and its error already says what to do, so no advice is added.
   if (said.startsWith("an administrative change")) return said;
   const words = isUnsure && takesKey ? SAME_WRITE : advice[code];
   return words === undefined ? detail : `${detail}; ${words}`;
 }
 
 /**
- * The body of the answer. `effect` says whether a write may have happened, so it is left out for methods that change
- * nothing. `takesKey`: whether the route reads an `Idempotency-Key`.
+ * The body of an error response. `effect` says whether a write may have happened, so it is left out for methods that
+ * change nothing. `takesKey`: whether the route reads an `Idempotency-Key`.
  */
 export function problemDocument(
   problem: Problem,

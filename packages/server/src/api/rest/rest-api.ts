@@ -1,4 +1,7 @@
-/** The REST API: finds the route of a request, whose handler answers it. All errors become problem documents (RFC 9457). */
+/**
+ * The REST API: finds the route of a request, whose handler responds to it. All errors become problem documents (RFC
+ * 9457).
+ */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { CERTIFICATE_TOPIC, openAccess, RuleCheck } from "@kvorum/core";
 import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
@@ -55,11 +58,11 @@ export interface RestApiOptions {
   readonly linkTransport?: RestContext["linkTransport"];
   readonly webClients?: RestContext["webClients"];
   readonly slowRequests?: SlowRequests;
-  /** Who may send requests; everybody if undefined. */
+  /** Decides who may send requests. If it is undefined, every request is allowed. */
   readonly access?: AccessControl & TokenAdmin;
   /** What the risk report says of this node's certificate; undefined without TLS. */
   readonly certificate?: (() => CertificateReport) | undefined;
-  /** What this node takes of its machine. */
+  /** Returns this node's uptime, and its use of CPU and disk. */
   readonly usage?: () => Usage;
   readonly resources?: RestContext["resources"];
 }
@@ -95,7 +98,7 @@ export const routes: readonly Route[] = [
 
 const router = new Router(routes);
 
-/** How long the deletion of a bucket waits until its notes and decisions are removed. */
+/** How long the deletion of a bucket waits for the inbox to remove that bucket's notes and resolutions. */
 const FORGET_MS = 1_000;
 
 export function createRestApi(http: HttpContext, options: RestApiOptions): RestApi {
@@ -153,7 +156,10 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
   };
 }
 
-/** What a request for an unknown path needs: a client without a valid token must not learn which paths exist. */
+/**
+ * The permissions for a path without a route. It needs a valid token too, so that a client without one cannot learn
+ * which paths exist.
+ */
 const NO_ROUTE: RouteFacts = { operation: "other", needs: "credential", path: "" };
 
 function serve(api: RestContext, request: IncomingMessage, response: ServerResponse): void {

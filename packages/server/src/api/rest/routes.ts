@@ -11,7 +11,7 @@ export interface Reach {
   readonly keys?: Keys | undefined;
 }
 
-/** The reach of a route that shows only the settings of its bucket. */
+/** The `reach` of a route that shows only its bucket's settings, and no keys. */
 export const noKeys = (): Reach => ({ keys: "none" });
 
 export interface Route {
@@ -19,11 +19,15 @@ export interface Route {
   readonly method: Method;
   /** The path, with `:name` for its variable parts. */
   readonly path: string;
-  /** What the client must have the right to do. Rights on buckets are for the bucket in the path, if it has one. */
+  /**
+   * The permissions that the client must have. Permissions on buckets are checked for the bucket in the path, if there
+   * is one.
+   */
   readonly needs: Needs;
   /**
-   * What a grant must cover (I1021). By default that is the key in the path, or else the path's whole bucket. A route
-   * that needs a right, and has no bucket here or in its path, refuses all grants.
+   * The bucket and keys that the request touches, which a grant must cover (I1021). By default that is the key in the
+   * path, or else the path's whole bucket. A route that needs a permission, and has no bucket here or in its path,
+   * rejects all grants.
    */
   readonly reach?: (target: Target) => Reach;
   /** The name in the metrics; undefined if the requests are not measured. */
@@ -32,7 +36,10 @@ export interface Route {
 }
 
 export class Router {
-  /** By the number of segments. A fixed segment wins over a variable one, so routes with fewer variables come first. */
+  /**
+   * The routes, by the number of segments in their path. A fixed segment wins over a variable one, so routes with fewer
+   * variables come first.
+   */
   readonly #byLength = new Map<number, { readonly route: Route; readonly pattern: readonly string[] }[]>();
 
   constructor(routes: readonly Route[]) {

@@ -26,7 +26,7 @@ export function parseTarget(url: string): Target {
   return { path: segmentsOf(path), query: mark < 0 ? "" : url.slice(mark + 1) };
 }
 
-/** As `path.split("/")`, which calls into V8's runtime and takes several times as long. */
+/** The same as `path.split("/")`, which calls into V8's runtime and takes several times as long. */
 function segmentsOf(path: string): string[] {
   const segments: string[] = [];
   let from = 0;
@@ -70,7 +70,7 @@ export function parseQuery(query: string, known: readonly string[]): Query {
   return parameters;
 }
 
-/** One parameter of a query that is checked as a whole elsewhere. */
+/** Reads one parameter without checking the others. The route validates the whole query elsewhere. */
 export function parameterOf(query: string, name: string): string | undefined {
   if (query === "") return undefined;
   const isIt = (pair: string): boolean => decodeParameter(pair.split("=", 1)[0] ?? "", "a parameter's name") === name;

@@ -4,7 +4,11 @@ import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
 
-/** Runs `step` in the request's turn, which lasts until it is answered. A watch has places instead, and each operation in a body a turn of its own. */
+/**
+ * Runs `step` when the user's share allows it. The request then occupies that share until its response is sent. A watch
+ * does not queue here, and takes slots instead ({@link holdPlace}). In a batch or a transaction, the handler queues the
+ * work once it has read the body.
+ */
 export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, step: (exchange: Exchange) => void): void {
   const { api, caller, operation, request } = exchange;
   if (caller.isGrant !== true || operation === undefined) return step(exchange);
@@ -26,7 +30,10 @@ export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, ste
   );
 }
 
-/** Calls `run` with the time that is left: at once, unless the caller has a grant. */
+/**
+ * Calls `run` with the time that is left of `timeoutMs`. A caller with a grant first waits until its user's share
+ * allows this work; all others run at once.
+ */
 export function inTurn<T>(
   exchange: Exchange,
   work: Work,
@@ -39,19 +46,26 @@ export function inTurn<T>(
   api.node.shares.inTurn(caller, { ...work, timeoutMs, hangup: connection.hangup }, reply, (answer, waitedMs) => {
     const go = (): void => run(timeoutMs - waitedMs, answer, waitedMs);
     if (work.writes === 0 || waitedMs === 0) return go();
-    // The process may have been paused during the wait (I1142).
+    // The process may have been paused during the wait, and the client may have given up. So a write that has waited is
+    // checked for being stale (I1142).
     api.node.attempts.screenWrite(exchange.requester, (refusal) => (refusal === undefined ? go() : answer(refusal)));
   });
 }
 
-/** Takes a place of a user's share until the request is answered. @throws ProblemError */
+/**
+ * Takes one of the user's slots in `pool`, such as its watches, until the response has ended. `placesMax` is the pool's
+ * size for all users. @throws ProblemError if the user has no slot left
+ */
 export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): void {
   const place = exchange.api.node.shares.hold(exchange.caller, pool, placesMax);
   if (!place.ok) throw new ProblemError("overloaded", place.failure.detail);
   exchange.whenAnswered(place.value);
 }
 
-/** For a value that is not written by `writing`. @throws ProblemError if the caller's grant allows none of this size */
+/**
+ * Checks a value against the size limit of the caller's grant, for writes that do not go through `writing`, which does
+ * that itself. @throws ProblemError if it is too large
+ */
 export function checkValueBytes({ caller }: Exchange, value: Uint8Array): void {
   const problem = valueBytesProblem(caller, value);
   if (problem !== undefined) throw new ProblemError("too-large", problem);

@@ -1,6 +1,7 @@
 /**
- * The binary messages of a client's WebSocket as the stream of bytes that frames need. It bounds what the client can
- * make this node hold, and tells when the client keeps it waiting (I1042).
+ * Presents the binary messages (*pieces*) of a client's WebSocket as one stream of bytes, from which the peer
+ * protocol's frames are read. It limits how much memory the client can make this node hold, and detects a client that
+ * sends or reads too slowly (I1042).
  */
 import { EventEmitter } from "node:events";
 import { limits } from "@kvorum/core";
@@ -8,42 +9,62 @@ import type { WebSocket } from "ws";
 import type { Connection } from "../../network/http/connections.js";
 
 const PIECE_BYTES = limits.webClientPieceBytesMax;
-/** What Node takes for each read beside its bytes. */
+/**
+ * The bytes of memory that Node.js is assumed to use for each chunk read from the socket, in addition to its content.
+ */
 const CHUNK_BYTES = 256;
-/** Memory counts in these steps, so that ordinary requests cost nothing. */
+/**
+ * Buffered bytes are charged to the connection's memory budget in steps of this size, rounded down, so that ordinary
+ * small requests need no accounting.
+ */
 const STEP_BYTES = 16 * 1024;
-/** A message that is nearly complete, the next read, and the overhead of both. */
+/**
+ * The limit for received bytes that `ws` has not yet delivered as a message. It allows for one nearly complete message,
+ * the next chunk from the socket, and the overhead of both.
+ */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
-/** The header of a short WebSocket frame from a client. */
+/** The size of the header of a short WebSocket frame from a client. */
 const HEADER_BYTES = 6;
-/** Pings, pongs and empty messages in each `webClientPingMs`. Browsers send only pongs, but a proxy may ping. */
+/**
+ * How many pings, pongs and empty messages a client may send in each `webClientPingMs`. Browsers send only pongs, but a
+ * proxy may ping.
+ */
 const EMPTY_MAX = 32;
 
-/** It has the events and methods of a socket that `FrameConnection` uses. */
+/** Stands in for a TCP socket: it has those of a socket's events and methods that `FrameConnection` uses. */
 export class PieceStream extends EventEmitter {
   readonly connecting = false;
-  /** Pongs do not count, so a client that only answers pings is idle. */
+  /**
+   * The bytes of all binary messages so far. Pongs do not count, so a client that only responds to pings counts as
+   * idle.
+   */
   bytesRead = 0;
-  /** The rule that the client has broken, if that has ended the stream. */
+  /** If the stream has ended because the client violated the protocol or a limit, the description of that violation. */
   violation: string | undefined;
   readonly #socket: WebSocket;
-  /** Since the last complete frame: the bytes that were passed on, and those that wait in `ws` or were only framing. */
+  /**
+   * The bytes received since the last complete frame of the peer protocol. Delivered ones were passed on as messages.
+   * Undelivered ones still wait in `ws`, or were only WebSocket framing.
+   */
   #deliveredBytes = 0;
   #undeliveredBytes = 0;
-  /** The last read, and the one in which the last frame ended: that may also hold the start of the next message. */
+  /**
+   * The sizes of two chunks from the socket: the latest, and the one in which the last frame ended. The second may
+   * still be in memory, because it can also hold the start of the next message.
+   */
   #chunkBytes = 0;
   #carriedBytes = 0;
-  /** The reads since the last message. */
+  /** The number of chunks read from the socket since the last message. */
   #chunks = 0;
   #heldBytes = 0;
   #empties = 0;
   #heardMs: number;
   #pingedMs: number;
-  /** When the incomplete frame was last seen to have grown enough, and its size then. */
+  /** When the incomplete frame last made enough progress (`webClientProgressBytes`), and its size at that time. */
   #grown: { readonly atMs: number; readonly bytes: number } | undefined;
   #writingSinceMs: number | undefined;
 
-  /** `below`: the HTTP connection that has become this WebSocket. */
+  /** `below` is the HTTP connection that has become this WebSocket. */
   constructor(
     socket: WebSocket,
     readonly below: Connection,
@@ -60,7 +81,10 @@ export class PieceStream extends EventEmitter {
     socket.on("close", () => this.emit("close"));
   }
 
-  /** One piece at a time, so that a slow reader is told from one that reads nothing. */
+  /**
+   * Sends the bytes one piece at a time. The end of each piece shows progress, so a client that reads slowly can be
+   * told from one that reads nothing.
+   */
   write(bytes: Uint8Array, done: (error?: Error | null) => void): void {
     this.#writingSinceMs = this.below.clock.monotonicMs();
     this.#socket.send(bytes.subarray(0, PIECE_BYTES), (error) => {
@@ -86,14 +110,17 @@ export class PieceStream extends EventEmitter {
     this.#socket.terminate();
   }
 
-  /** Call this for each complete frame. */
+  /** Call this for each complete frame of the peer protocol. It restarts the counts of bytes and of progress. */
   framed(): void {
     this.#deliveredBytes = this.#undeliveredBytes = 0;
     this.#carriedBytes = this.#chunkBytes;
     this.#grown = undefined;
   }
 
-  /** Pings when it is time. Returns what is overdue, as a text for people. Call it a few times a second. */
+  /**
+   * Sends a ping if one is due, and checks the timeouts. If the client has exceeded one, returns the reason for closing
+   * the connection. Call this a few times a second.
+   */
   check(nowMs: number, isInFrame: boolean): string | undefined {
     if (nowMs - this.#pingedMs >= limits.webClientPingMs) {
       this.#pingedMs = nowMs;
@@ -101,7 +128,7 @@ export class PieceStream extends EventEmitter {
       this.#socket.ping();
     }
     if (nowMs - (this.#writingSinceMs ?? nowMs) >= limits.webClientSilenceMs) return "its responses are not read";
-    // It is this node that does not read.
+    // While this node has paused reading, the client's silence is not its fault, so its timeouts restart.
     if (this.#socket.isPaused) {
       this.#heardMs = nowMs;
       this.#grown = undefined;
@@ -141,7 +168,10 @@ export class PieceStream extends EventEmitter {
     this.#undeliveredBytes = Math.max(0, this.#undeliveredBytes - bytes - HEADER_BYTES);
   }
 
-  /** The bytes of an incomplete frame are counted by its connection. */
+  /**
+   * Charges the bytes that are buffered in `ws` to the connection's memory budget, and closes the connection if they do
+   * not fit. Delivered bytes of an incomplete frame are left out, because `FrameConnection` counts those.
+   */
   #count(): void {
     if (this.#undeliveredBytes > UNDELIVERED_BYTES_MAX + this.#deliveredBytes)
       return this.#refuse("too many fragments");
@@ -153,7 +183,10 @@ export class PieceStream extends EventEmitter {
     else if (change > 0 && !account.take(change, this.#heardMs, spareBytes)) this.destroy();
   }
 
-  /** Ends it at once: `ws` would go on with the messages that it has read. */
+  /**
+   * Ends the stream for a violation by emitting `close` at once. Waiting for the socket to close would let `ws` go on
+   * delivering the messages that it has already read.
+   */
   #refuse(violation: string): void {
     this.violation ??= violation;
     this.emit("close");

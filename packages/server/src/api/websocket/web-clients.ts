@@ -1,6 +1,7 @@
 /**
- * Serves clients that come over a WebSocket, such as pages. They speak the peer protocol, to a `TcpNetwork` of their own
- * that listens nowhere and admits only the role `client` (I1040). Their number and memory count as HTTP's (I1041).
+ * Serves clients that connect over a WebSocket, such as web pages. They speak the peer protocol to a separate
+ * `TcpNetwork`, which listens on no port and admits only the role `client` (I1040). Their connections and memory count
+ * against the HTTP server's limits (I1041).
  */
 import type { IncomingMessage } from "node:http";
 import { limits, ThrottledLog, type Frame, type PipeHandler } from "@kvorum/core";
@@ -35,10 +36,10 @@ export class WebClients {
   readonly #options: TcpNetworkOptions;
   readonly #http: HttpContext;
   readonly #log: ThrottledLog;
-  /** Made for the first client, since it has a timer. */
+  /** Created only when the first client connects, because a network runs a timer. */
   #network: TcpNetwork | undefined;
 
-  /** `options`: those of the peer port. */
+  /** `options` are those of the peer port's network. */
   constructor(options: TcpNetworkOptions, http: HttpContext) {
     this.#options = options;
     this.#http = http;
@@ -54,7 +55,10 @@ export class WebClients {
     return (request, connection) => accept(request, (socket) => this.#serve(socket, connection));
   }
 
-  /** Browsers hide the response to a WebSocket's request from the page. So its developer finds the reason in the log. */
+  /**
+   * Logs why a client's WebSocket request was rejected. Browsers hide that response from the page, so the node's log is
+   * where its developer finds the reason.
+   */
   noteRefusal(request: IncomingMessage, why: string): void {
     if (!offers(request, CLIENT_PROTOCOL)) return;
     const { socket, url = "" } = request;
@@ -62,7 +66,10 @@ export class WebClients {
     this.#log.write("warn", REFUSED, { from: socket.remoteAddress, path, why });
   }
 
-  /** Call this after the node has stopped, as for the peer port (I1043). */
+  /**
+   * Closes the clients' WebSockets. Call this after the node has stopped, so that they learn which of their requests
+   * were read, like the clients on the peer port (I1043).
+   */
   close(done: () => void): void {
     if (this.#network === undefined) done();
     else this.#network.close(done);
@@ -86,11 +93,15 @@ export class WebClients {
       (options, _, stats) => new WebConnection(stream, options, handler, stats),
     );
     connection.outlivesServer = true;
-    // Until it has greeted, it is among the first to be closed for room.
+    // Until the client has sent its greeting, the connection counts as waiting for it, and so is among the first to be
+    // closed when memory is short.
     connection.expects(true);
   }
 
-  /** Only a client that was admitted keeps one of the lasting places. */
+  /**
+   * Handles a client's first frame, its greeting. The client takes one of the slots for long-lived connections, and
+   * keeps it only if it is admitted.
+   */
   #greet(session: TcpSession, frame: Frame, connection: Connection): void {
     const { connections, clock } = this.#http;
     const hasPlace = connections.beginLasting(connection);
@@ -116,10 +127,11 @@ export class WebClients {
         helloTimeoutMs: limits.webClientWaitMs,
         idleTimeoutMs: limits.webClientIdleMs,
         lingerMs: limits.webClientLingerMs,
-        // The stream watches each piece, where this would watch a whole response.
+        // This timeout for a whole response is off, because `PieceStream` has its own for each piece.
         stallTimeoutMs: Infinity,
       },
-      // Without `challenge` and `markers`, nothing that is meant for members leaves here.
+      // This handler leaves out `challenge` and `markers`, so that nothing meant for members is ever sent to these
+      // clients.
       handler: {
         admit: (hello, certified, own, remote) =>
           hello.role === "client" ? handler.admit(hello, certified, own, { ...remote, connectionsMax }) : ONLY_CLIENTS,

@@ -1,4 +1,4 @@
-/** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
+/** Runs the operations of one batch. If one fails, its error becomes its result, and does not affect the others. */
 import { entityTag, isRegister, operationProblem, READ_WORK, refusalOf, refusalText, workOfPut } from "@kvorum/core";
 import type { Failure, Got, Outcome, PutDone, Work } from "@kvorum/core";
 import type { z } from "zod";
@@ -35,13 +35,19 @@ const NOT_BEGUN: Failure = {
 
 export class Batch {
   readonly #deadlineAtMs: number;
-  /** By id: the last operation on each key, for which the next one waits. */
+  /**
+   * For each key ID, the result of the latest operation on that key. The next operation on the key waits for it, so
+   * that they run in order.
+   */
   readonly #last = new Map<string, Promise<object>>();
   readonly #reads: RequestReads;
   readonly #merges: ItemMerges | undefined;
   #readBytes = 0;
   #wasRefused = false;
-  /** Why this member cannot tell that a bucket is not ordered. */
+  /**
+   * The error from asking a majority for the bucket settings, if that has failed. An operation with a sort key then
+   * gets this error, because this member cannot be sure that its bucket is not ordered.
+   */
   #unheard: Failure | undefined;
   readonly #mayLackKinds: boolean;
 
@@ -57,7 +63,7 @@ export class Batch {
     this.#deadlineAtMs = exchange.api.clock.monotonicMs() + quorum.timeoutMs;
     const { valueBytesMax, batchBytesMax } = exchange.api.limits;
     const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
-    // The operations are not checked yet, so a bucket's name may be anything.
+    // The operations are not validated yet, so a bucket's name may be of any type.
     const buckets = new Set(gets.map((each) => (typeof each?.bucket === "string" ? each.bucket : "")));
     this.#mayLackKinds = (operations as readonly (Partial<Fields> | null)[]).some(
       (each) =>
@@ -74,7 +80,11 @@ export class Batch {
     });
   }
 
-  /** Hears a majority first if an operation has a sort key for a bucket that this member does not know as ordered (I520). */
+  /**
+   * Calls `begin` when it is known which buckets are ordered. If an operation has a sort key for a bucket that this
+   * member does not know as ordered, the member may have missed that setting, so it first catches up with a majority
+   * (I520).
+   */
   whenKindsAreKnown(begin: () => void): void {
     if (!this.#mayLackKinds) return begin();
     whenHeard(this.exchange, (heard) => {
@@ -83,7 +93,10 @@ export class Batch {
     });
   }
 
-  /** Call it in the order of the operations. */
+  /**
+   * Validates and runs one operation, and returns its result. Call this in the order of the operations, because those
+   * on one key run in the order of the calls.
+   */
   async run(document: unknown, index: number): Promise<object> {
     try {
       const fields = checkDocument(batchOperation, document);
@@ -133,7 +146,7 @@ export class Batch {
       const { length } = got.body;
       const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
       const answerBytes = isLeftOut ? 0 : length;
-      // The merge repeats the values of the siblings.
+      // A merged item takes about twice the memory, because the response has the merged value as well as the siblings.
       const keptBytes = this.#merges === undefined ? answerBytes : 2 * answerBytes;
       if (!this.#reads.got(length, keptBytes, answerBytes)) return problemDocument(NO_ROOM_TO_READ, "POST");
       if (isLeftOut) return full();
@@ -160,9 +173,11 @@ export class Batch {
     const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
     refuse(problem);
     const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
-    // No key that a client sends has a line break.
+    // Each operation gets its own idempotency key: the batch's, a line break, and its index. This cannot collide with a
+    // client's own keys, which contain no line break.
     const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
-    // A null context says that the read found nothing. In a consistent bucket, every read has that.
+    // A null context says that the client's read found nothing, like an empty `Kvorum-Context`. In a strongly
+    // consistent bucket it is ignored, because all reads there return a null context.
     const context = fields.context === null && !isRegister(id) ? "" : (fields.context ?? undefined);
     const headers = { ...contextOf(context, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);

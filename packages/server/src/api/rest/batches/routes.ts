@@ -1,4 +1,4 @@
-/** `POST /v1/batch`: many reads and writes in one request. Each is carried out and answered as if it had come alone. */
+/** `POST /v1/batch`: many reads and writes in one request. Each runs, and gets its result, as if it had come alone. */
 import { ok } from "@kvorum/core";
 import { eachOf } from "../../../conflicts/at-once.js";
 import { paced } from "../../../base/pacing.js";
@@ -13,7 +13,7 @@ import { parseQuery, type Target } from "../target.js";
 import { Batch, BATCH_PATH } from "./batch.js";
 
 export const batchRoutes: readonly Route[] = [
-  // Each operation's rights are checked when the body has named its bucket.
+  // The route needs only a valid token. Each operation's permissions are checked once the body has named its bucket.
   { method: "POST", path: BATCH_PATH, needs: "credential", operation: "batch", handle: batch },
 ];
 

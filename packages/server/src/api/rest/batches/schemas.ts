@@ -1,4 +1,4 @@
-/** Zod schemas of a batch and its answer. */
+/** Zod schemas of a batch and its response. */
 import { limits } from "@kvorum/core";
 import { z } from "zod";
 import { item } from "../keys/schemas.js";

@@ -46,7 +46,7 @@ function list(exchange: Exchange, { query }: Target): void {
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
-        // A table that was just deleted may still be counted.
+        // The bucket of a table that was just deleted may still be in the list, and is left out.
         .filter(({ name }) => !isTableBucket(name) || api.tables?.catalog.ofBucket(name) !== undefined)
         .map(({ name, keys, total, estimated }) => {
           const { consistency, ordered } = api.node.bucketConfig(name);

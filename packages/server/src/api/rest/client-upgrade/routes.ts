@@ -1,11 +1,14 @@
-/** The route at which the client connects from a page. Its token comes in the greeting, so headers and cookies open nothing (I1040). */
+/**
+ * The route at which the client library opens its WebSocket, for example from a web page. The token comes in the
+ * protocol's greeting, so headers and cookies grant no access (I1040).
+ */
 import { offers, upgradeProblem } from "../../../network/http/upgrades.js";
 import { CLIENT_PATH, CLIENT_PROTOCOL } from "../../websocket/web-clients.js";
 import type { Exchange } from "../exchange.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 
-/** It is not measured: the requests on the connection are. */
+/** The route has no `operation`, so the upgrade is not counted in the metrics. The requests on the WebSocket are. */
 export const clientUpgradeRoutes: readonly Route[] = [
   { method: "GET", path: CLIENT_PATH, needs: "nothing", operation: undefined, handle },
 ];

@@ -1,4 +1,4 @@
-/** What a node says of its own memory and disk, in its status and in the usage of all members. */
+/** The schemas of a node's report on its own memory and disk, which is part of its status and of `GET /v1/usage`. */
 import { z } from "zod";
 import { count } from "../openapi/schema-parts.js";
 

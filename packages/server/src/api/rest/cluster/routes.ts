@@ -60,7 +60,10 @@ function cluster(exchange: Exchange, { query }: Target): void {
   exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.api.resources?.() });
 }
 
-/** The addresses to which an application can fail over. They have the scheme with which it has reached this node. */
+/**
+ * Lists the URLs to which an application can fail over. They use the scheme (http or https) by which it has reached
+ * this node.
+ */
 function nodes(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   const scheme = "encrypted" in exchange.request.socket ? "https" : "http";
@@ -103,7 +106,8 @@ function risk(exchange: Exchange, { query }: Target): void {
   work(exchange, answers, ([view, stated, memory]) => {
     const short = memoryLines(memory);
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
-    // These lines leave `ok` alone, for which rolling restarts wait. The line about conflicts stays the last.
+    // The warnings about memory and tables are added as lines only, and do not change `ok`, because rolling restarts
+    // wait for that. They are inserted before the line about conflicts, which stays the last.
     const at = view.lines.length - (view.conflicts ? 1 : 0);
     const notes = [...short.values(), ...(tables && stated ? statedLines(tables.catalog, up, stated) : [])];
     const lines = view.lines.toSpliced(at, 0, ...notes);
@@ -127,7 +131,7 @@ function repairStatus(exchange: Exchange, { query }: Target): void {
   );
 }
 
-/** Answers when every reachable member has begun its repair, not when they have finished. */
+/** Responds when every reachable member has begun its repair, not when they have finished. */
 function startRepair(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   exchange.ask<RepairView>(

@@ -1,4 +1,7 @@
-/** `GET /v1/conflicts/:bucket/:key/export`: a key's values with their histories, as `PUT` takes them (I638). */
+/**
+ * `GET /v1/conflicts/:bucket/:key/export`: a key's siblings with their merge histories, in the form that
+ * put-siblings.ts accepts, so that a copy merges as the original does (I638).
+ */
 import { compareAge, mergeSettingsOf, valued } from "@kvorum/core";
 import { exportedVersions } from "../../../values/exported-versions.js";
 import { HISTORIES } from "../../../conflicts/computations.js";

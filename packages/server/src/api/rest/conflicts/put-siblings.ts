@@ -27,7 +27,8 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     );
   const key = idempotencyKeyOf(headers["idempotency-key"], api.limits);
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
-  // One value, the histories of two, and the most that any setting allows beside them, in base64.
+  // The limit for the body: the size of one value, of two more for merge histories, and of the largest value that any
+  // setting allows. The factor 1.5 is for base64 and JSON.
   const bytesMax = Math.ceil(1.5 * (3 * api.limits.valueBytesMax + limits.valueBytesCeiling));
   order(
     exchange,
@@ -38,7 +39,8 @@ export function putSiblings(exchange: Exchange, target: Target): void {
       if (keys.keepsLastWrite(name.bucket))
         throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
       const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
-        // An export has each type as it was stored, also one that no header could carry.
+        // The content type bypasses the check in `valueIn`. An export has each type as it was stored, even one that no
+        // HTTP header could carry.
         const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
         checkValueBytes(exchange, value);
         const history = text === undefined ? undefined : Buffer.from(text, "base64");
@@ -59,7 +61,10 @@ export function putSiblings(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Never 0, which would match every other write with the same idempotency key. */
+/**
+ * A 32-bit hash of the write's content, by which an idempotency key that is reused for another write is detected. It is
+ * never 0, because 0 would match every other write with the same idempotency key.
+ */
 function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
   const add = (hash: bigint, { value, history, ...fields }: GivenVersion): bigint =>
     [Buffer.from(JSON.stringify({ ...fields, writer: undefined })), value, history].reduce(

@@ -46,7 +46,8 @@ export const conflictRoutes: readonly Route[] = [
   { method: "PUT", path: KEY, needs: "write", operation: "put", handle: putSiblings },
   { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
   { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },
-  // All buckets share the room for notes, so one key's user must not fill it.
+  // A note needs the permission to write the whole bucket, and not just its key. The limit on notes is shared by all
+  // buckets, so a user with a grant for a few keys must not be able to use it up.
   {
     method: "PUT",
     path: `${KEY}/note`,
@@ -66,10 +67,13 @@ export const conflictRoutes: readonly Route[] = [
   },
 ];
 
-/** The number of keys that a rule resolves in one request. */
+/** How many keys a rule resolves in one request: by default, and at most. */
 const BULK_DEFAULT = 100;
 const BULK_MAX = 500;
-/** Holds so many keys of the greatest length, even if JSON takes six bytes for each of their bytes. */
+/**
+ * The limit for the body of a bulk resolution. It holds `BULK_MAX` keys of the maximum length, even if JSON escapes
+ * each of their bytes with six.
+ */
 const BULK_BYTES_MAX = 4 * 1024 * 1024;
 
 function listed({ query }: Target): Reach {
@@ -146,7 +150,8 @@ function show(exchange: Exchange, target: Target): void {
 function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.api;
   const name = keyNamesOf(exchange.api, target);
-  // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
+  // The JSON of a value may be larger than the value: base64 adds a third, and an escaped control character takes six
+  // bytes.
   const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
   order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
     const { context, how = "", document: isDocument } = asked;
@@ -173,7 +178,7 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
     throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
   }
   if (value === undefined) return { delete: true };
-  // Text that was sent in base64 is compared with the versions as text.
+  // The value is encoded anew, so that text which was sent in base64 is compared with the versions as text.
   return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
 }
 
@@ -213,7 +218,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
     const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
     const ageMs = 1_000 * age;
-    // Unless the request names its keys, the answer tells which there are.
+    // A request that names no keys also needs `list`, because its response reveals which keys exist.
     const needs: readonly Right[] = asked.keys === undefined ? ["read", "write", "list"] : ["read", "write"];
     const allowed = (name: string | undefined): Scope =>
       scoped(exchange, needs, name === undefined ? undefined : checkedBucket(name));
@@ -246,7 +251,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
 
 function takeBackMany(exchange: Exchange, target: Target): void {
   const id = decodeSegment(target.path[3] ?? "", "the id");
-  // A rule may have changed keys of any bucket.
+  // The undo needs the permission to write all buckets, because the rule may have changed keys in any of them.
   requireAll(exchange, "write");
   order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
     undoRule(keys, id, { page: Number(cursor ?? 0), by }),
@@ -257,7 +262,7 @@ function bucketMeant({ api }: Exchange, keys: NodeKeys, scope: Scope): Promise<s
   return keys.ask((reply) => findBucketMeant(api.node, scope, keys.leftMs(), reply));
 }
 
-/** Adds the names by which people know an item of a table. */
+/** For an item of a DynamoDB table, adds the table's name and the item's key values, by which people know it. */
 function withTable<T extends Pick<Resolution, "bucket" | "key" | "sort">>(keys: NodeKeys, about: T): T {
   const { bucket, key, sort } = about;
   return bucket === null || key === null

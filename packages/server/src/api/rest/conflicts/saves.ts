@@ -1,4 +1,7 @@
-/** The console's saves of documents. Like every save, each applies once, however often it is sent (I1680). */
+/**
+ * The saves of documents that the console sends to the route for resolving conflicts. Like every save, each applies
+ * once, however often it is sent (I1680).
+ */
 import { createHash } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
 import { NodeFailure } from "../../../base/node-failure.js";
@@ -7,7 +10,10 @@ import { resolve, type Decision, type Resolved } from "../../../conflicts/resolv
 import { ProblemError } from "../problem.js";
 
 export class Saves {
-  /** The saves in progress, by the ID of their decision. The second half of a double click waits for the first. */
+  /**
+   * The saves in progress, by the ID of their resolution. An identical request, as from a double click, gets the result
+   * of the running one.
+   */
   readonly #running = new Map<string, Promise<Resolved>>();
 
   run(keys: NodeKeys, name: Name, decision: Decision, saver: Saver): Promise<Resolved> {

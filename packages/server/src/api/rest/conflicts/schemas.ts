@@ -1,4 +1,4 @@
-/** The JSON documents of the conflict inbox, as schemas.ts has the others. */
+/** Zod schemas of the conflict inbox's requests and responses. */
 import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/core";
 import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
@@ -372,7 +372,7 @@ export const bulkUndone = z.object({
   cursor,
 });
 
-/** The schemas by name, as in schemas.ts. */
+/** The inbox's schemas, by their names in the OpenAPI document. */
 export const conflictDocuments = {
   BulkOrder: bulkOrder,
   BulkResult: bulkResult,
@@ -403,7 +403,7 @@ export const conflictDocuments = {
   ValueHistory: valueHistory,
 } as const;
 
-/** Every document that the OpenAPI description has. */
+/** The name of any schema in the OpenAPI document. */
 export type DocumentName =
   | SchemaName
   | keyof typeof conflictDocuments

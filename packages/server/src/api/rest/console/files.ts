@@ -1,15 +1,16 @@
 /**
- * The files of the web console, which the build copies from `packages/console` into this package. Each is read at its
- * first request. Each also has a copy compressed with gzip, the only encoding that browsers accept without TLS.
+ * The files of the web console, which the build copies from `packages/console` into this package. They are read into
+ * memory when the first is requested. Each also has a copy compressed with gzip, the only encoding that browsers accept
+ * without TLS.
  */
 import type { OutgoingHttpHeaders } from "node:http";
 import { extname } from "node:path";
 import { readConsole } from "./folder.js";
 
 /**
- * The browser runs only scripts that this node serves as files, and contacts only this node. With trusted types it also
- * refuses to create HTML from text, so that a value cannot become part of the page, even if the page's code has a
- * mistake.
+ * The console's Content Security Policy. The browser runs only scripts that this node serves as files, and contacts
+ * only this node. With trusted types it also refuses to create HTML from text, so that a value cannot become part of
+ * the page, even if the page's code has a mistake.
  */
 const POLICY = [
   "default-src 'none'",
@@ -61,8 +62,8 @@ function readFiles(): void {
 }
 
 /**
- * The name of each asset contains a hash of its content, so browsers may cache it forever. The page with these names is
- * requested each time.
+ * The name of each asset contains a hash of its content, so browsers may cache it forever. The HTML page, which refers
+ * to these names, must be revalidated each time.
  */
 function headersOf(path: string, contentType: string): OutgoingHttpHeaders {
   return {

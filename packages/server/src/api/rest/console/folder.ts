@@ -1,16 +1,19 @@
-/** Reads the folder with the built console. For the command in one file, bundle.js puts the files in the place of this module. */
+/**
+ * Reads the folder with the built console. When the command is bundled into one file, bundle.js replaces this module by
+ * one that contains the files.
+ */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { packageFolder } from "../../../base/package-folder.js";
 
 export interface BuiltFile {
-  /** Below the folder, with slashes. */
+  /** The file's path relative to the console's folder, with forward slashes. */
   readonly path: string;
   readonly plain: Buffer;
   readonly gzip: Buffer;
 }
 
-/** Empty if only `tsc` ran. The node works without a console. */
+/** The console's files. Empty if the console was not built, as when only `tsc` ran; the node works without it. */
 export function readConsole(): readonly BuiltFile[] {
   const folder = new URL("dist/console/", packageFolder);
   if (!existsSync(folder)) return [];

@@ -1,10 +1,13 @@
-/** The documents that the console receives as events, by name. A page gets each one when it opens. */
+/**
+ * The documents that the console receives as server-sent events, by event name. A page gets all of them when it opens,
+ * and each again when it changes.
+ */
 import { withKeyHidden, type NodeApi } from "@kvorum/core";
 import { countOpen, type OpenCounts } from "../../../conflicts/inbox.js";
 import { NodeKeys, type KeysOptions } from "../../../conflicts/node-keys.js";
 import type { EventSource } from "../events.js";
 
-/** How long the count waits for a member that seems to be up, and does not answer. */
+/** How long the count of conflicts waits for a member that seems to be up but does not respond. */
 const COUNT_MS = 4_000;
 const REST = { factor: 10, msPerKey: 0.2 };
 
@@ -17,7 +20,11 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
   };
 }
 
-/** Each member looks at all its keys with siblings for a count, and merges those that have changed. So counts rest (I640). */
+/**
+ * The event source for the number of conflicts in the cluster (I640). A count is expensive: each member looks at all
+ * its keys with siblings, and merges those that have changed. So the last result is reused for a while, which grows
+ * with the count's duration and with the number of conflicts.
+ */
 function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
   const { clock, log } = options;
   let last: OpenCounts | undefined;
@@ -40,7 +47,8 @@ function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
 /** The cluster without the fields that change all the time, so that a quiet cluster causes no events. */
 function clusterOf(node: NodeApi, nowMs: number): object {
   const { members, tombstones, ...view } = node.cluster();
-  // All pages get the same events, whatever their tokens may list.
+  // The key of the oldest tombstone is always hidden, because all pages get the same events, even those whose tokens
+  // may not list keys.
   const oldest = tombstones.oldest && withKeyHidden(tombstones.oldest, () => false);
   return {
     ...view,
@@ -52,7 +60,10 @@ function clusterOf(node: NodeApi, nowMs: number): object {
   };
 }
 
-/** This time is the difference of two clocks. It is rounded, because otherwise it would differ at each look. */
+/**
+ * Rounds the time at which a member fell silent to a second. It is computed from two clocks, so unrounded it would
+ * differ slightly each time, and cause a needless event.
+ */
 function roundSecond(ms: number): number {
   return Math.round(ms / 1_000) * 1_000;
 }

@@ -1,4 +1,4 @@
-/** The JSON documents that give an overview of members and of keys, as schemas.ts has the others. */
+/** Zod schemas of the console's overviews: the members' use of resources, and previews of keys. */
 import { contentKinds, limits } from "@kvorum/core";
 import { z } from "zod";
 import type { Usage } from "../../../observability/metrics/usage.js";
@@ -20,7 +20,7 @@ const usage = z.object({
 }) satisfies z.ZodType<Usage>;
 
 export const USAGE_TOPIC = "usage";
-/** What each member reports on that topic. */
+/** What each member reports when another asks it for `USAGE_TOPIC`. */
 export const memberUsage = usage.extend({
   ...ownResources,
   keys: count.meta({ description: "Live keys that it stores as a primary replica" }),
@@ -62,5 +62,5 @@ export type Preview = z.infer<typeof preview>;
 
 export const previews = z.object({ previews: z.array(preview).meta({ description: "In the order of the keys" }) });
 
-/** The schemas by name, as in schemas.ts. */
+/** These schemas, by their names in the OpenAPI document. */
 export const overviewDocuments = { PreviewOrder: previewOrder, Previews: previews, Usage: clusterUsage } as const;

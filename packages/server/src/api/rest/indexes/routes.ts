@@ -36,7 +36,8 @@ function list(exchange: Exchange, target: Target): void {
         exchange.json(200, { indexes: showsProgress ? views : brief });
       },
     );
-  // This member may have missed their creation, so it hears a majority before it says that there are none (I520).
+  // This member may have missed the creation of an index. So it catches up with a majority before it reports that the
+  // bucket has none (I520).
   if (node.bucketConfig(bucket).indexes !== undefined) answer();
   else whenHeard(exchange, (heard) => (heard.ok ? answer() : exchange.fail(heard.failure)));
 }
@@ -47,7 +48,7 @@ function find(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, [...PAGE_PARAMETERS, "key", "equal", "start", "end", "reverse", "count"]);
   const form = mergedFormOf(query);
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
-  // An empty parameter is one that a form has left out.
+  // An empty parameter counts as missing, because HTML forms send their empty fields too.
   const key = query.get("key") || undefined;
   const prefix = query.get("prefix") || undefined;
   for (const right of rightsToFind({ key })) exchange.needs(right, bucket, FIND_PATH, keysToFind({ key }));

@@ -1,4 +1,4 @@
-/** The answers to a read and to a write of one key. */
+/** The responses to a read and to a write of one key. */
 import type { OutgoingHttpHeaders } from "node:http";
 import { entityTag, shownNames, stampMs } from "@kvorum/core";
 import type { Got, KeyNames, PutDone, Sibling } from "@kvorum/core";
@@ -22,7 +22,7 @@ export function answerWrite(exchange: Exchange, done: PutDone, questions?: numbe
   answerValue(exchange, { value: done.value, contentType: "application/json" }, headers);
 }
 
-/** Writes are answered with 204, which has no body. An explained write has a document, so its status is 200. */
+/** Responds to a write with `explain=true`. The trace needs a body, so the status is 200 instead of the usual 204. */
 function answerTrace(exchange: Exchange, done: PutDone, headers: OutgoingHttpHeaders): void {
   const { context, version, needed, received, fallbacks, trace } = done;
   headers["Content-Type"] = "application/json";
@@ -31,7 +31,7 @@ function answerTrace(exchange: Exchange, done: PutDone, headers: OutgoingHttpHea
   exchange.send(200, headers, Buffer.from(JSON.stringify({ value, ...document })));
 }
 
-/** How the client wants a read to be answered. */
+/** The form in which the client wants the result of a read, and its conditions. */
 interface Wishes {
   readonly form: SiblingsAnswer;
   readonly asEnvelope: boolean;
@@ -126,7 +126,10 @@ function answerNothing(
   exchange.send(404, headers, Buffer.from(JSON.stringify(document)), "not-found");
 }
 
-/** Tells the client also how many values the key has now: more than one is a conflict. */
+/**
+ * The response headers of a write. They include how many values the key has now, so that the client can notice a
+ * conflict.
+ */
 export function writtenHeaders(done: PutDone, questions: number | undefined): OutgoingHttpHeaders {
   const headers = causalHeaders(done);
   headers["Kvorum-Siblings"] = String(done.siblings);

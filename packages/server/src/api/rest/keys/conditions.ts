@@ -7,15 +7,24 @@ export type Conditions = Pick<PutCommand, "ifAbsent" | "ifMatch" | "ifNoneMatch"
 
 export const NO_CONDITIONS: Conditions = { ifAbsent: false, ifMatch: undefined, ifNoneMatch: undefined };
 
-/** One element of a list. People leave the quotes out, or their shell does; that can mean nothing else. */
+/**
+ * Matches one entity tag of a comma-separated list. A tag without its quotes is accepted too, because people or their
+ * shells often drop them, and it cannot mean anything else.
+ */
 const TAG = /[ \t,]*(W\/)?(?:"([^"\s]*)"|([^"\s,*]+))[ \t]*(?:,[ \t,]*|$)/gy;
 
-/** What the header `If-Match`, or the `ifMatch` of an operation, asks for. @throws ProblemError if it is malformed. */
+/**
+ * Parses the header `If-Match`, or an operation's field `ifMatch`, into the versions that it accepts. @throws
+ * ProblemError if it is malformed.
+ */
 export function matchOf(name: "If-Match" | "ifMatch", text: string): "any" | readonly string[] {
   return text === "*" ? "any" : versionsOf(name, text);
 }
 
-/** Whether a bucket can honour them is for the node to say. @throws ProblemError for a malformed header. */
+/**
+ * Parses a request's conditional headers. Whether the bucket supports them is checked later, by the node. @throws
+ * ProblemError for a malformed header.
+ */
 export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: IncomingHttpHeaders): Conditions {
   if (match === undefined && noneMatch === undefined) return NO_CONDITIONS;
   return {
@@ -31,7 +40,10 @@ export function createsBucket(operation: string | undefined, { method, headers }
   return operation === "set-bucket" && method === "PUT" && isCreation;
 }
 
-/** The status with which the conditions answer a read that has found a value; undefined if they hold. Without a value they do not count. */
+/**
+ * The status for a read that has found a value and whose conditions fail; undefined if they hold. A read that finds no
+ * value gets 404 whatever its conditions are.
+ */
 export function statusOfRead(
   { ifAbsent, ifMatch, ifNoneMatch }: Conditions,
   version: string | undefined,
@@ -41,7 +53,10 @@ export function statusOfRead(
   return ifAbsent || (ifNoneMatch !== undefined && isAmong(ifNoneMatch)) ? 304 : undefined;
 }
 
-/** Names a weak tag as the reason of a failed condition. `ifMatch`: the header or the field, as it was sent. */
+/**
+ * If a condition has failed and `ifMatch` (the header or field, as it was sent) has a weak ETag, adds to the error that
+ * such a tag never matches.
+ */
 export function withWeakTagNamed(problem: Problem, ifMatch: string | undefined): Problem {
   if (problem.code !== "condition-failed" || ifMatch === undefined) return problem;
   const [, , quoted, bare] = [...ifMatch.matchAll(TAG)].find(([, weak]) => weak !== undefined) ?? [];
@@ -53,7 +68,10 @@ export function withWeakTagNamed(problem: Problem, ifMatch: string | undefined):
   return { ...problem, detail: `${problem.detail}; ${why}` };
 }
 
-/** `If-Match` compares strongly, so a weak tag matches nothing there. */
+/**
+ * The versions in a list of entity tags. Weak tags are dropped for `If-Match`, which uses strong comparison, so that
+ * they match nothing.
+ */
 function versionsOf(name: "If-Match" | "ifMatch" | "If-None-Match", text: string): readonly string[] {
   const tags = [...text.matchAll(TAG)];
   if (text === "" || tags.reduce((length, [tag]) => length + tag.length, 0) < text.length) {

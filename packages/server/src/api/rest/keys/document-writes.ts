@@ -1,4 +1,6 @@
-/** What `?siblings=document` makes of a PUT or a PATCH, and how it is answered (decision 84). */
+/**
+ * Turns a PUT or a PATCH with `?siblings=document` into the write of a document, and builds its response (decision 84).
+ */
 import type { OutgoingHttpHeaders } from "node:http";
 import { BASE_NEEDED, readKinds } from "@kvorum/client/internal";
 import { CURRENT_CONTEXT, documentBytesMax } from "@kvorum/core";
@@ -16,25 +18,38 @@ import { isSaveType, SAVE_TYPE, saveIn } from "./save-body.js";
 
 export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
 
-/** What HTTP libraries send for a string or for bytes, if their caller names no type. */
+/**
+ * The content types that HTTP libraries send for a string or for bytes if their caller names none. A document with one
+ * of these counts as JSON.
+ */
 const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-urlencoded))\s*(?:;|$)/i;
-/** A patch counts a missing key as this. Its retry finds one if the key was deleted since. */
+/**
+ * The document that a response shows for a key without a value, which a patch treats as `{}`. That occurs if the key
+ * was deleted between a patch and its retry.
+ */
 const MISSING = Buffer.from("{}");
 
-/** The key's owner checks that the value is JSON. */
+/**
+ * The content type to store with a document. The body is not examined here, because the key's owner checks that it is
+ * JSON.
+ */
 function documentTypeOf(contentType: string | undefined): string {
   return contentType === undefined || DEFAULT_TYPES.test(contentType) ? "application/json" : contentType;
 }
 
-/** The most bytes in the body of a document's PUT. A save has up to three values, and a little text around them. */
+/**
+ * The size limit for the body of a document's PUT. A save (save-body.ts) may have three values, `base`, `shown` and
+ * `value`, and a little JSON around them.
+ */
 export function putBytesMax({ limits }: RestContext, contentType: string | undefined): number {
   const most = documentBytesMax(limits.valueBytesMax);
   return isSaveType(contentType) ? 3 * most + 1_024 : most;
 }
 
 /**
- * Checks the headers of a document's put, alone or in a batch. The result makes the write from the body.
- * @throws ProblemError for headers that contradict each other. The result throws one for a malformed save.
+ * Checks the headers of a document's put, alone or in a batch, and returns a function that builds the write from the
+ * body. @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed
+ * save.
  */
 export function documentPut(
   api: RestContext,
@@ -70,7 +85,10 @@ export function documentPut(
   };
 }
 
-/** Outside a document's put, the wrapper of a save would be stored as the value. @throws ProblemError */
+/**
+ * Rejects the content type of a save on a write that is not a document's put, which would store the whole
+ * `{base, value}` object as the value. @throws ProblemError
+ */
 export function refuseSave(contentType: string | undefined): void {
   if (isSaveType(contentType))
     throw new ProblemError("bad-parameter", `${SAVE_TYPE} is for the put of a document: it needs siblings=document`);
@@ -97,7 +115,10 @@ export function submitDocument(exchange: Exchange, names: KeyNames, write: Write
   exchange.awaits(answer, () => {});
 }
 
-/** Undefined if they cannot be counted now: the write has succeeded all the same. */
+/**
+ * The number of unresolved conflicts in a document after a write. Undefined if they cannot be counted now, which must
+ * not fail a write that has succeeded.
+ */
 export async function questionsAfter(api: RestContext, bucket: string, done: PutDone): Promise<number | undefined> {
   try {
     return (await mergeOf(api, foundIn(api, bucket, done.after as Got), "document", "value"))?.questions ?? 0;
@@ -108,8 +129,9 @@ export async function questionsAfter(api: RestContext, bucket: string, done: Put
 }
 
 /**
- * Only an answer that shows the document has the context of all versions. With that context, a caller that holds its
- * own value would undo the changes of others with its next write (I637).
+ * Responds to a document's successful write. Only a response that shows the merged document has the context of all
+ * versions. A client that got this context without seeing the others' changes would undo them with its next write
+ * (I637).
  */
 async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
   const { api, request } = exchange;
@@ -119,7 +141,7 @@ async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { 
 
   const found = foundIn(api, names.bucket, done.after as Got);
   const { got, siblings } = found;
-  // The decision was to delete the document, or a touch has found none.
+  // There is no document to show: the resolution has deleted it, or a touch has found none.
   if (!asEnvelope && (document?.action === "decide" || document?.action === "touch") && siblings.length === 0)
     return answerWrite(exchange, { ...done, context: got.context }, 0);
   const merge = await mergeOf(api, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
@@ -136,7 +158,10 @@ function notShown(error: unknown): MergedRead {
   throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
 }
 
-/** The refusal has all that the caller needs for its next attempt. */
+/**
+ * Responds to a document's write whose condition has failed. The error carries the current document and its context, so
+ * that the client can try again without another read.
+ */
 async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Problem, got: Got): Promise<void> {
   const merge = await mergeOf(exchange.api, foundIn(exchange.api, bucket, got), "document", "item");
   const headers: OutgoingHttpHeaders = { ...causalHeaders(got), "Kvorum-Questions": String(merge?.questions ?? 0) };

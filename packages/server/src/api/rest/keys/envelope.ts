@@ -25,9 +25,9 @@ export const ENVELOPE_TYPE = "application/vnd.kvorum+json";
 /** One sibling as JSON. */
 export interface SiblingDocument extends ValueDocument {
   readonly contentType: string;
-  /** `actor:n` */
+  /** The ID of the write that created this version, as `actor:n`. */
   readonly dot: string;
-  /** Milliseconds since the epoch. */
+  /** When the version was written, in milliseconds since the epoch. */
   readonly timestamp: number;
   /** When the value expires, in milliseconds since the epoch; undefined if it does not expire. */
   readonly expires?: number | undefined;
@@ -42,28 +42,31 @@ export interface SiblingDocument extends ValueDocument {
 export interface EnvelopeDocument {
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The item's sort key, in an ordered bucket. */
   readonly sort?: string | undefined;
-  /** Null in a consistent bucket, and if a local read finds no trace of the key. */
+  /**
+   * The causal context for the next write. Null in a strongly consistent bucket, and if a local read finds no trace of
+   * the key.
+   */
   readonly context: string | null;
-  /** Of the value in a consistent bucket: the ETag without its quotes. */
+  /** In a strongly consistent bucket, the value's version: the ETag without its quotes. */
   readonly version?: string | undefined;
   readonly siblings: readonly SiblingDocument[];
   readonly quorum: { readonly needed: number; readonly received: number; readonly fallbacks: number };
-  /** The path of the request, if the client sent `explain=true`. */
+  /** The request's trace through the cluster, if the client sent `explain=true`. */
   readonly trace?: Trace | undefined;
 }
 
 /**
- * The siblings that have a value, the oldest first, as in the console: so their numbers are the same on every node and in every answer, and a new one gets
- * the last number. The coordinator has already removed expired ones.
+ * The siblings that have a value, the oldest first, as in the console: so their numbers are the same on every node and
+ * in every response, and a new one gets the last number. The coordinator has already removed expired ones.
  */
 export function siblingsOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
   return siblings.length < 2 ? siblings : withWriters(siblings, merging).toSorted(compareAge);
 }
 
-/** The deletes that have raced these siblings. */
+/** The deletes in a read's state that are concurrent with its values. */
 export function deletesOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   if (body.length === 0) return [];
   return withWriters(racedAmong(versionsOf(decodeState(new Reader(primitives.text, body)))), merging);
@@ -83,11 +86,11 @@ export function envelopeOf({ bucket, key, sort }: KeyNames, got: Got, siblings: 
   };
 }
 
-/** What lists, batches and watches say of a key's state. */
+/** How lists, batches and watches present one key in JSON. */
 export interface ItemDocument {
-  /** In an available bucket. */
+  /** The causal context for the next write, in an eventually consistent bucket. */
   readonly context?: string | undefined;
-  /** In a consistent bucket, if the key has a value. */
+  /** The value's ETag, in a strongly consistent bucket. Missing if the key has no value. */
   readonly etag?: string | undefined;
   readonly siblings: readonly SiblingDocument[];
 }

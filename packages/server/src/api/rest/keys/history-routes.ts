@@ -1,4 +1,7 @@
-/** The overwritten values and discarded candidates of a key: to view, and to restore (decision 56). */
+/**
+ * The routes that list a key's overwritten values and discarded conflicting values, and restore one of them (decision
+ * 56).
+ */
 import { stampMs, type PastVersion } from "@kvorum/core";
 import { listOverwritten, restoreVersion } from "../../../conflicts/overwritten.js";
 import { resolvedDocument } from "../conflicts/documents.js";

@@ -11,7 +11,7 @@ import { namedContext, namedRead } from "./named-reads.js";
 import { warnOfRules } from "./rule-warnings.js";
 import type { WriteHeaders } from "./write-headers.js";
 
-/** A write without its value. */
+/** What a request says about a write apart from its value: the key, the headers, the conditions and the quorum. */
 export interface Write {
   readonly bucket: string;
   readonly id: Uint8Array;
@@ -25,7 +25,7 @@ export type Written = Pick<
   "value" | "contentType" | "changes" | "patch" | "document" | "ttlSeconds" | "expiresAtMs" | "keepsValue"
 >;
 
-/** Gives the request to the node. */
+/** A prepared request. Calling it passes the request to the node. */
 export type NodeCall<T> = (reply: Reply<T>) => void;
 
 export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): NodeCall<Got> {
@@ -42,8 +42,9 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
   });
   return (reply) =>
     node.get(asked, { kind: "get", id, r, sloppy, local, lostForMs, hops: 0, explain }, (outcome) => {
-      // A write without a context would overwrite a document that another client has created since (I1130).
-      // A local read is for operators, who learn from the missing context that this node has no trace of the key.
+      // A read that finds nothing still gets a context, one that covers no version. Without it, the client's next write
+      // would overwrite a document that another client has created since (I1130). A local read gets none: it is for
+      // operators, who learn from the missing context that this node has no trace of the key.
       const lacksContext = outcome.ok && outcome.value.context.length === 0 && !local && !isRegister(id);
       const read = lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome;
       reply(read.ok && quorum.siblings === "document" ? ok(namedRead(exchange.api, read.value)) : read);
@@ -61,10 +62,12 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
-  // A register has no history. Any other purge needs an idempotency key, because its mark travels with that.
+  // A strongly consistent key has no history to purge. Any other purge gets an idempotency key if the client sent none,
+  // because the flag that marks a delete as a purge is stored with that key.
   const purge = isRegister(id) ? undefined : quorum.purge;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
-  // The owner judges the attempts of such an update.
+  // For an update with `document.attempt`, the key's owner finds out itself whether there was an earlier attempt
+  // (update-attempts.ts). So the write is passed on as a first attempt.
   const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
   const isSave = what.document?.action === "put";
   const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;
@@ -95,7 +98,8 @@ export function writing(
     operation: undefined,
   };
   const limited = withResultLimit(exchange.caller, write);
-  // A caller cannot know that its save is the first from that read, so its `Kvorum-Attempt` does not count.
+  // Without an idempotency key, the name of the read identifies the write. A save then always counts as a possible
+  // retry, whatever `Kvorum-Attempt` says: its sender cannot know that no other save was made from that read.
   const named =
     idempotencyKey !== undefined
       ? node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt)
@@ -123,8 +127,9 @@ export function writing(
 }
 
 /**
- * The problem for a document's write that has failed. If it has no idempotency key, the name of its read was taken for
- * one. A reused name makes an update stale, so that its caller reads again.
+ * Translates the error of a document's write that had no idempotency key, and so was identified by the name of its
+ * read. `idempotency-mismatch` then means that a different write has used that read. A save gets `context-used`, and an
+ * update gets `condition-failed`, so that its caller reads again.
  */
 export function problemOfWrite({ headers, quorum }: Write, failure: Problem): Problem {
   if (failure.code !== "idempotency-mismatch" || headers.idempotencyKey !== undefined) return failure;

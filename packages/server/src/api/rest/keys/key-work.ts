@@ -1,4 +1,7 @@
-/** Requests that take several steps on keys: reads their JSON body, lets the work run, and answers with its result or its problem. */
+/**
+ * Helpers for routes that take several steps on keys: they read the JSON body, run the work, and respond with its
+ * result or its error.
+ */
 import { ok } from "@kvorum/core";
 import type { z } from "zod";
 import { NodeKeys } from "../../../conflicts/node-keys.js";
@@ -13,10 +16,10 @@ import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
 import { writerOf } from "./write-headers.js";
 
-/** For a body without a value. */
+/** The size limit, in bytes, for a JSON body that contains no value. */
 export const SMALL = 64 * 1024;
 
-/** Reads a JSON body, does what it asks, and answers with the result. */
+/** Reads a JSON body and checks it against `schema`, passes it to `run`, and responds with the result. */
 export function order<S extends z.ZodType>(
   exchange: Exchange,
   target: Target,
@@ -42,7 +45,10 @@ export function keysOf({ api }: Exchange, timeoutMs: number): NodeKeys {
   return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables: tables?.catalog });
 }
 
-/** Answers with what a promise gives; what it is rejected with becomes a problem. */
+/**
+ * Responds with the JSON document for a promise's result. If the promise rejects, the response is the matching problem
+ * document.
+ */
 export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (value: T) => object): void {
   exchange.ask<T>(
     (reply) => {

@@ -98,7 +98,8 @@ function range(exchange: Exchange, target: Target): void {
   const { bucket, key, sort } = keyNamesOf(api, target);
   if (sort === undefined) throw new UnconfirmedRefusal("bad-parameter", notOrderedText(bucket));
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
-  // An empty parameter is one that a form has left out. No sort key is below an empty end.
+  // An empty parameter counts as missing, because HTML forms send their empty fields too. An empty `end` would
+  // otherwise match nothing, since no sort key is below it.
   const [prefix, start, end] = ["prefix", "start", "end"].map((name) => query.get(name) || undefined);
   const problem = boundsProblem([prefix, start, end]);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
@@ -119,7 +120,7 @@ function range(exchange: Exchange, target: Target): void {
   );
 }
 
-/** A POST, because the names of many keys do not fit into an address. */
+/** Previews several keys. This read is a POST, because the names of many keys do not fit into a URL. */
 function previews(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   order(exchange, target, previewOrder, 4 * SMALL, (reader, asked) => {

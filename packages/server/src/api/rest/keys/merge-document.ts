@@ -1,4 +1,7 @@
-/** The merge of a read, for `?siblings=merge` and `document`. Its values are JSON with the digits that they were written with. */
+/**
+ * Merges the siblings of a read, for `?siblings=merge` and `?siblings=document`. Numbers in the result keep the digits
+ * with which they were written.
+ */
 import { mergeText } from "@kvorum/client/internal";
 import {
   fail,
@@ -26,28 +29,37 @@ import type { MergedForm } from "../parameters.js";
 import type { EnvelopeDocument } from "./envelope.js";
 
 export interface MergeOrder {
-  /** Those with a value, in the order of the answer's siblings. */
+  /** The versions that have a value, in the order of the response's siblings. */
   readonly versions: readonly Sibling[];
-  /** Those that have raced them. Only a document asks about these. */
+  /** The deletes that are concurrent with those versions. Only `siblings=document` reports them as conflicts. */
   readonly deletes?: readonly Sibling[];
   readonly rules: MergeRules;
   readonly form: MergedForm;
-  /** `value`: the bytes, or the envelope if there are none. `item`: only `merged` and `paths`. */
+  /**
+   * What the response shows. `value`: the merged bytes, or the envelope if the merge has no complete value. `envelope`:
+   * always the envelope. `item`: only the fields `merged` and `paths`.
+   */
   readonly shows: "value" | "envelope" | "item";
-  /** Of an available table's item: its versions with the deletes, to show what SDKs see. */
+  /**
+   * Set for an item of an eventually consistent DynamoDB table: all its versions, including deletes, from which the
+   * item that SDKs see is computed.
+   */
   readonly ofTable?: readonly Sibling[] | undefined;
 }
 
 export interface MergedRead {
-  /** 300: the merge has no complete value. 404: a table's item is deleted. */
+  /** The HTTP status. 300 means that conflicts leave no complete value, and 404 that a table's item is deleted. */
   readonly status: 200 | 300 | 404;
   readonly questions: number;
-  /** Why `merged` says nothing of the value. */
+  /** If the versions could not be merged at all, the reason. */
   readonly unmerged: string | undefined;
-  /** If the value was asked for, and is complete. */
+  /** The merged value, if the response shows just that and the merge is complete. */
   readonly bytes: Uint8Array | undefined;
   readonly contentType: string;
-  /** Fields of the envelope as JSON, if the answer is one: `merged`, `paths`, `ancestor`, and each sibling's `changed`. */
+  /**
+   * If the response is an envelope or an item, these fields of it as JSON: `merged`, `paths`, `ancestor`, and then each
+   * sibling's `changed`.
+   */
   readonly fields: readonly (Uint8Array | undefined)[];
 }
 
@@ -82,11 +94,14 @@ interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
   readonly value: Json;
   readonly open: readonly OpenPath[];
   readonly unmerged?: string | undefined;
-  /** The ancestor, and then what each version has changed. */
+  /** Computes the common ancestor, followed by the list of changed paths for each version. */
   readonly history?: () => readonly (Json | undefined)[];
 }
 
-/** Undefined if no document is asked for, or no version is JSON. */
+/**
+ * Merges the versions as a document, which shows the newest value of each conflict. Undefined if the request is for
+ * neither a document nor a table's item, or if no version is JSON.
+ */
 function asDocument(
   { versions, deletes = [], rules, form, ofTable }: MergeOrder,
   primitives: Primitives,
@@ -123,12 +138,15 @@ export interface MergedFields {
   readonly unmerged?: string | undefined;
 }
 
-/** Not for a merge that has given only its bytes. */
+/**
+ * The fields `merged`, `paths` and `unmerged` of a response. The merge must have produced its `fields`, and not only
+ * its `bytes`.
+ */
 export function mergedFields({ fields: [merged, paths], unmerged }: MergedRead): MergedFields {
   return { merged: new RawJson(merged as Uint8Array), paths: new RawJson(paths as Uint8Array), unmerged };
 }
 
-/** The merge must be that of the envelope's siblings, in their order. */
+/** Adds a merge's fields to an envelope. The merge must be that of the envelope's siblings, in their order. */
 export function mergedEnvelope(envelope: EnvelopeDocument, merge: MergedRead): object {
   const [ancestor, ...changed] = merge.fields.slice(2).map((json) => json && new RawJson(json));
   const siblings = envelope.siblings.map((sibling, at) => ({ ...sibling, changed: changed[at] }));

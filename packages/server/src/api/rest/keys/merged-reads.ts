@@ -15,7 +15,10 @@ export interface Found {
   readonly siblings: readonly Sibling[];
 }
 
-/** Undefined if there is nothing to merge. @throws NodeFailure */
+/**
+ * Starts the merge of a read's siblings. Undefined if there is nothing to merge. The promise may reject with a
+ * `NodeFailure`.
+ */
 export function mergeOf(
   { node, primitives, tables }: RestContext,
   { bucket, got, siblings }: Found,
@@ -33,16 +36,22 @@ export function mergeOf(
 
 export interface MergedItem {
   readonly fields: MergedFields;
-  /** What a read of this key alone answers. */
+  /** The HTTP status that a read of this key alone would have. */
   readonly status: 200 | 300 | 404;
 }
 
 const raw = (value: unknown): RawJson => new RawJson(Buffer.from(JSON.stringify(value)));
 const NO_VALUE: MergedItem = { fields: { merged: raw(null), paths: raw([]) }, status: 404 };
 
-/** The items of one answer. One that cannot be merged says so itself, and the others are shown. */
+/**
+ * Merges the items of one response. An item that cannot be merged gets the reason in its field `unmerged`, and does not
+ * fail the others.
+ */
 export class ItemMerges {
-  /** Paths repeat the names above them, so the size of the values does not bound them. */
+  /**
+   * How many more bytes of `paths` the response may have. They need a limit of their own: each path repeats the names
+   * above it, so the size of the values does not bound them.
+   */
   #room = limits.mergeViewBytesMax;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -51,7 +60,10 @@ export class ItemMerges {
     private readonly form: MergedForm,
   ) {}
 
-  /** One after the other, so that an answer cannot fill the worker's queue. @throws NodeFailure if the node is too busy */
+  /**
+   * Merges one item. The items are merged one after the other, so that a single response cannot fill the worker
+   * process's queue. @throws NodeFailure if the node is too busy
+   */
   of(bucket: string, got: Got): Promise<MergedItem> {
     const item = this.#last.then(() => this.#merge({ bucket, got, siblings: siblingsOf(this.api.primitives, got) }));
     this.#last = item.catch(() => {});
@@ -74,7 +86,7 @@ export class ItemMerges {
   }
 }
 
-/** As for versions that are bytes: the whole value is open. */
+/** The result for an item that is not merged. As for binary values, it reports one conflict about the whole value. */
 function leftOpen({ siblings }: Found, unmerged: string): MergedItem {
   const candidates = siblings.map(({ origin: { site, writer }, stamp }, at) => ({
     siblings: [at],

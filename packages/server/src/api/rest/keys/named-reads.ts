@@ -1,4 +1,8 @@
-/** Puts the name of a read before each context of a document that the API hands out, and takes it off again (decision 109). */
+/**
+ * Puts a random *read name* before each context of a document that the API returns, and removes it when the context
+ * comes back. The name identifies the save that is made from that read, so that a resend applies only once (decision
+ * 109).
+ */
 import {
   contextText,
   newReadName,
@@ -12,12 +16,15 @@ import type { RestContext } from "../exchange.js";
 
 const NAME_BYTES = (READ_NAME_CHARS * 3) / 4;
 
-/** The name for a new read. It is empty while a member of release 0.6, which would refuse it, may get the save. */
+/**
+ * The name for a new read. It is empty while some member may run release 0.6, because the save could go to that member,
+ * which would reject a context with a name.
+ */
 export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
   return node.hasRelease06() ? "" : newReadName(kind);
 }
 
-/** A context that is empty, as in a consistent bucket, stays so. */
+/** Prefixes a context with a new read name. An empty context, as in a strongly consistent bucket, stays empty. */
 export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
   return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);
 }
@@ -31,7 +38,10 @@ export function namedRead(api: RestContext, got: Got): Got {
   return got.context.length === 0 ? got : { ...got, context: namedContext(api, got.context, kindOfRead(api, got)) };
 }
 
-/** Splits a context that a client has sent into the name of its read, if it has one, and the cluster's token. */
+/**
+ * Splits a context that a client has sent into the name of its read, if it has one, and the causal context itself
+ * (`token`).
+ */
 export function splitContext(context: Uint8Array): {
   readonly readName: string | undefined;
   readonly token: Uint8Array;

@@ -42,7 +42,10 @@ const asEnvelope = {
   description: `With siblings=document, ${ENVELOPE_TYPE} returns the envelope of the key after the write`,
 };
 const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
-/** Generators read a response as its first type, so that one has both schemas. */
+/**
+ * The content of a response that is either the envelope or the schema `name`. Client generators parse a response as its
+ * first media type, so that type lists both schemas.
+ */
 const orEnvelope = (name: "ExplainedWrite" | "Problem", type = "application/json") => ({
   [type]: { schema: { anyOf: [referenceTo("Envelope"), referenceTo(name)] } },
   ...envelope,

@@ -17,12 +17,18 @@ const HEADERS_OF_ONE_KEY = [
   ["kvorum-context", "context"],
 ] as const;
 
-/** The operations are not checked here, so that an error can name the one that is wrong. */
+/**
+ * Parses a body's list of operations. They are validated later, one by one, so that an error can name the one that is
+ * wrong.
+ */
 export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
   return checkDocument(operationsBody, yield* parsing(body, USUAL_EXTENT, EXAMPLE)).operations;
 }
 
-/** A condition or an expiry in a header would be ignored. @throws ProblemError */
+/**
+ * Rejects the headers for a condition, a context or an expiry. Each operation has its own fields for these, so the
+ * headers would be silently ignored. @throws ProblemError
+ */
 export function refuseHeadersOfOneKey(headers: IncomingHttpHeaders): void {
   const [name, field] = HEADERS_OF_ONE_KEY.find(([each]) => headers[each] !== undefined) ?? [];
   if (name !== undefined)
@@ -35,7 +41,10 @@ interface ValueFields {
   readonly contentType?: string | undefined;
 }
 
-/** @throws ProblemError */
+/**
+ * Decodes an operation's value, and guesses its content type if none is given. @throws ProblemError if either is
+ * invalid
+ */
 export function valueIn(fields: ValueFields): { value: Uint8Array | undefined; contentType: string | undefined } {
   const value = fields.value === undefined ? undefined : bytesOf(fields.value, fields.encoding);
   const contentType = fields.contentType ?? (value && guessedType(value));
@@ -43,7 +52,10 @@ export function valueIn(fields: ValueFields): { value: Uint8Array | undefined; c
   throw new ProblemError("bad-parameter", "contentType consists of printable ASCII characters");
 }
 
-/** Node skips or replaces what it cannot convert. So the text is valid only if the bytes give it again. */
+/**
+ * Node.js silently skips or replaces what it cannot convert. So the text is valid only if encoding the bytes again
+ * gives the same text.
+ */
 function bytesOf(text: string, encoding: "utf8" | "base64" = "utf8"): Uint8Array {
   const bytes = Buffer.from(text, encoding);
   if (bytes.toString(encoding) === text) return bytes;

@@ -1,6 +1,7 @@
 /**
- * A page of items as JSON text: for each, its names and what `itemDocument` gives. As objects they would cost more than
- * the whole read, because each clock has a field of another name, and so a hidden class of its own.
+ * Writes a page of items directly as JSON text, with the fields of `itemDocument` and each item's key. Building objects
+ * first would cost more than the whole read: each vector clock has different field names, so V8 would create a hidden
+ * class for each.
  */
 import {
   entityTag,
@@ -21,7 +22,10 @@ import type { MergedFields } from "./merge-document.js";
 import { RawJson, type Pieces } from "../../../values/json-pieces.js";
 import { valueDocument } from "../../../values/value-document.js";
 
-/** Only `entries` name their keys. `merged`: further fields of each item. */
+/**
+ * Yields the page's JSON in pieces. Under the name `entries`, each item has its key; the `items` of a range have only
+ * sort keys. `merged` and `cursors` hold further fields, by the item's index.
+ */
 export function* pageJson(
   primitives: Primitives,
   name: "items" | "entries",
@@ -45,7 +49,10 @@ export function* pageJson(
   yield `],"cursor":${JSON.stringify(cursor)}}`;
 }
 
-/** What SDKs see of several versions. The siblings do not tell: they lack deletes and change records. */
+/**
+ * For each item of a table that has several versions, the field `merged` with the item that SDKs see. A client could
+ * not compute it from the siblings, which lack the deletes and the change records.
+ */
 export async function tableFields(primitives: Primitives, { items }: ItemPage): Promise<Partial<MergedFields>[]> {
   const fields: Partial<MergedFields>[] = [];
   for (const [at, { got }] of items.entries()) {

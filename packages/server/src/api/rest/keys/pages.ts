@@ -10,7 +10,7 @@ import { pageJson, tableFields } from "./page-json.js";
 
 export const PAGE_PARAMETERS = ["prefix", "limit", "cursor", "timeout", "r", "siblings", "cursors"] as const;
 
-/** An empty parameter is one that a form has left out. */
+/** The parameter `reverse`. An empty one counts as false, because HTML forms send their empty fields too. */
 export function reverseOf(query: Query): boolean {
   return query.get("reverse") !== "" && flag(query, "reverse", false);
 }

@@ -1,4 +1,6 @@
-/** A line about each of some keys, for a table of them. The values stay in the cluster: only their beginnings are sent. */
+/**
+ * A one-line preview of each of several keys, for the console's list of keys. Only the beginning of each value is sent.
+ */
 import {
   compareAge,
   conflictStory,
@@ -17,7 +19,7 @@ import { type NodeKeys } from "../../../conflicts/node-keys.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Preview } from "../console/overview-schemas.js";
 
-/** A key that can't be read says so itself, and the others are shown. */
+/** A key that cannot be read gets the error in its own preview, and does not fail the others. */
 export function previewsOf(keys: NodeKeys, names: readonly KeyNames[]): Promise<Preview[]> {
   return eachOf(names, async (name) => {
     const { bucket, ...named } = name;
@@ -54,7 +56,8 @@ function described(version: Sibling, primitives: Primitives): NonNullable<Previe
 }
 
 function beginningOf(value: Uint8Array): string {
-  // As a stream, so that a character which is cut in two is left out.
+  // The bytes are decoded as a stream, so that a character which the limit cuts in two is left out, and not shown as
+  // U+FFFD.
   const text = new TextDecoder().decode(value.subarray(0, limits.previewBytesMax), { stream: true });
   return `${text.replaceAll(/\s*[\r\n]\s*/g, " ").trim()}${value.length > limits.previewBytesMax ? "…" : ""}`;
 }

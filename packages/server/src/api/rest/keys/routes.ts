@@ -28,7 +28,7 @@ const PATH = "/v1/kv/:bucket/:key";
 export const kvRoutes: readonly Route[] = [
   { method: "GET", path: PATH, needs: "read", operation: "get", handle: get },
   { method: "PUT", path: PATH, needs: "write", operation: "put", handle: put },
-  // A patch answers with the new value, so it needs the right to read it.
+  // A patch responds with the new value, so it also needs the permission to read.
   { method: "PATCH", path: PATH, needs: ["read", "write"], operation: "patch", handle: patch },
   { method: "DELETE", path: PATH, needs: "write", operation: "delete", handle: remove },
 ];
@@ -98,7 +98,7 @@ function patch(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Changes only the expiry. The body is ignored. */
+/** Handles `PATCH ?touch=true`, which changes only the value's expiry. The body is ignored. */
 function touch(exchange: Exchange, write: NamedWrite): void {
   const { headers } = exchange.request;
   refuseContext(headers);
@@ -137,7 +137,7 @@ interface NamedWrite extends Write {
   readonly names: KeyNames;
 }
 
-/** Reads and checks everything except the body. */
+/** Parses and checks everything in a write request except its body. */
 function writeOf(exchange: Exchange, target: Target): NamedWrite {
   const { api, request } = exchange;
   const names = namesOf(exchange, target);

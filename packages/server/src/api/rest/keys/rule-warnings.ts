@@ -1,14 +1,20 @@
-/** Tells an HTTP client, and once the log, about merge rules that do not apply to the value that it has written (I1482). */
+/**
+ * Warns an HTTP client of merge rules that do not apply to the value that it has written, and logs each such warning
+ * once (I1482).
+ */
 import type { PutCommand, PutDone } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import { siblingsOf } from "./envelope.js";
 
 type Written = Pick<PutCommand, "value" | "contentType" | "patch" | "document">;
 
-/** Proxies refuse responses whose headers take more than a few kilobytes. */
+/**
+ * The limits for the number and the length of `Kvorum-Warning` headers. Proxies reject responses whose headers take
+ * more than a few kilobytes.
+ */
 const HEADERS_MAX = 3;
 const HEADER_CHARS_MAX = 600;
-/** Parsing a larger value here would hold up other requests. */
+/** Larger values are not checked against the rules, because parsing them here would hold up other requests. */
 const VALUE_BYTES_MAX = 1024 * 1024;
 
 export function warnOfRules({ api, response }: Exchange, bucket: string, what: Written, done: PutDone): void {
@@ -23,7 +29,7 @@ export function warnOfRules({ api, response }: Exchange, bucket: string, what: W
   for (const { text, isNew } of warnings)
     if (isNew) api.log("warn", "merge rule does not apply", { bucket, why: text });
   if (warnings.length === 0 || response.headersSent) return;
-  // The writes of a batch share one response.
+  // The writes of a batch share one response, so the warnings of its earlier writes are kept.
   const earlier = (response.getHeader("Kvorum-Warning") ?? []) as readonly string[];
   const all = new Set([...earlier, ...warnings.map(({ text }) => asHeader(text))]);
   response.setHeader("Kvorum-Warning", [...all].slice(0, HEADERS_MAX));

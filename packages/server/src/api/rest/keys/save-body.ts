@@ -1,4 +1,7 @@
-/** The body of a save: a document together with the value that its writer has edited (decision 106). */
+/**
+ * The body of a *save*: a document's new `value` together with its `base`, the value that the writer read and edited
+ * (decision 106).
+ */
 import { abridged } from "@kvorum/core";
 import { stringEnd, syntaxErrorSuffix } from "@kvorum/core/checks";
 import { asBuffer } from "../../../values/value-document.js";
@@ -9,7 +12,10 @@ export const SAVE_TYPE = "application/vnd.kvorum.save+json";
 export interface Save {
   readonly base: Uint8Array;
   readonly value: Uint8Array;
-  /** If the body has `shown`: a JSON list of the base and that, as `DocumentWrite.start` takes it. */
+  /**
+   * Set if the body has `shown`, which is the base with the writer's defaults and migrations applied. It is the JSON
+   * list `[base, shown]`, as `DocumentWrite.start` takes it.
+   */
   readonly start: Uint8Array | undefined;
 }
 
@@ -23,11 +29,11 @@ export function isSaveType(contentType: string | undefined): boolean {
 }
 
 /**
- * Cuts the members out of the body, so that they keep their digits and their layout. The key's owner parses them.
- * @throws ProblemError
+ * Slices the JSON members out of the body without parsing them, so that they keep their digits and their formatting.
+ * The key's owner parses them. @throws ProblemError
  */
 export function saveIn(body: Uint8Array): Save {
-  // With one character for each byte, places in the text are places in the body.
+  // Latin-1 gives one character for each byte, so an index into the text is also an index into the body.
   const text = asBuffer(body).toString("latin1");
   const members = new Map<string, Uint8Array>();
   const malformed = (): ProblemError => {
@@ -59,7 +65,7 @@ export function saveIn(body: Uint8Array): Save {
   return { base, value, start };
 }
 
-/** The place of the comma or the bracket behind the value that begins at `start`. */
+/** The index of the comma or closing bracket that follows the JSON value which begins at `start`. */
 function valueEnd(text: string, start: number): number {
   let depth = 0;
   for (let at = start; at < text.length; at++) {

@@ -1,4 +1,4 @@
-/** The JSON documents about one key: the envelope, patches, and the path of a request. */
+/** Zod schemas of the documents about one key: the envelope, patches, and the trace of a request. */
 import { limits, tracedAnswers, tracedQuestions, type Trace } from "@kvorum/core";
 import { z } from "zod";
 import type { EnvelopeDocument, ItemDocument } from "./envelope.js";
@@ -147,7 +147,7 @@ export const envelope = z.object({
   trace: trace.optional(),
 }) satisfies z.ZodType<EnvelopeDocument>;
 
-/** The answer to an explained PUT, PATCH or DELETE. */
+/** The response to a PUT, PATCH or DELETE with `explain=true`. */
 export const explainedWrite = z.object({
   value: z.string().optional().meta({ description: "After a PATCH: the new value" }),
   context: z.string().nullable(),
@@ -158,7 +158,10 @@ export const explainedWrite = z.object({
 
 const elements = z.record(z.string(), z.array(z.unknown()));
 
-/** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
+/**
+ * The schema of a patch. It is only for the OpenAPI document: the node parses patches itself, so that numbers keep
+ * their digits.
+ */
 export const kvorumPatch = z.strictObject({
   initial: z
     .unknown()
@@ -179,11 +182,14 @@ export const kvorumPatch = z.strictObject({
     .meta({ description: "By path, the elements to remove; in an available bucket each path needs the rule set" }),
 });
 
-/** Generators make a class of a schema with `allOf`, and choose a request's Content-Type by the class of its body. */
+/**
+ * A schema for a free-form JSON body. It uses `allOf` so that client generators make a class of it, since they choose a
+ * request's Content-Type by the class of its body.
+ */
 const bodyOf = (description: string, type = ["object", "array", "string", "number", "boolean", "null"]) =>
   z.unknown().meta({ description, allOf: [{ type }] });
 
-/** Only for the OpenAPI document. */
+/** Schemas of request bodies that only the OpenAPI document uses. No request is validated with them. */
 export const jsonBodies = {
   JsonValue: bodyOf("Any JSON"),
   Save: z.strictObject({

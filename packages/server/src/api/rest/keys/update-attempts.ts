@@ -11,12 +11,16 @@ interface Naming {
 }
 
 export class UpdateAttempts {
-  /** The idempotency keys of the last updates that came with `Kvorum-Attempt: 1`, the oldest first. */
+  /** The idempotency keys of the latest updates that came with `Kvorum-Attempt: 1`, oldest first. */
   readonly #begun = new Set<string>();
 
   /**
-   * Undefined if the caller's word counts that an earlier attempt may have taken effect. Callers also raise the number after
-   * an error without effect. So if this node has seen the first attempt, it leaves the question to the owner.
+   * Classifies an update's attempt. With `first` and `unknown`, the key's owner finds out itself whether an earlier
+   * attempt has begun. Undefined means that the caller's own attempt number is believed, so that an earlier attempt may
+   * have taken effect.
+   *
+   * Callers also raise that number after an error that had no effect. So if this node has seen the first attempt, it
+   * returns `unknown`, and leaves the question to the owner.
    */
   of({ idempotencyKey, readName, attempt }: Naming): DocumentWrite["attempt"] {
     if (idempotencyKey === undefined) return readName === undefined ? "first" : "unknown";

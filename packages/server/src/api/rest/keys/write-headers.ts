@@ -17,7 +17,7 @@ export interface WriteHeaders {
    * returns now. "nothing": the header was empty, which says that the read has found nothing.
    */
   readonly context: Uint8Array | "nothing";
-  /** The name of the read that came with `context`, by which the save of a document is identified. */
+  /** The read name that was part of the header (named-reads.ts). It identifies the save of a document. */
   readonly readName: string | undefined;
   readonly idempotencyKey: string | undefined;
   /** 1 for the first attempt; undefined if the client does not say. */
@@ -56,8 +56,8 @@ export function writeHeadersOf(exchange: Exchange): WriteHeaders {
 }
 
 /**
- * The content type that is stored with the value and returned by reads. Undefined for the one that curl sends with `-d`
- * if its user gave none.
+ * The content type that is stored with the value and returned by reads. Undefined, so that the type is guessed from the
+ * value, if it is the default that curl sends with `-d`.
  */
 export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits): string | undefined {
   const type = headers["content-type"];
@@ -74,7 +74,10 @@ export function mediaTypeOf(headers: IncomingHttpHeaders): string {
   return headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
 }
 
-/** Refuses a context on a PATCH, whose client might take it for a condition. */
+/**
+ * Rejects a context on a PATCH. A patch always applies to the current value, but its client might expect the context to
+ * act as a condition.
+ */
 export function refuseContext(headers: IncomingHttpHeaders): void {
   if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
   throw new ProblemError("bad-parameter", "a PATCH changes the current value, and takes no Kvorum-Context");
@@ -102,7 +105,10 @@ function expiresOf(text: string | readonly string[]): number {
   throw new ProblemError("bad-parameter", `Kvorum-Expires: ${problem}`);
 }
 
-/** Undefined if the node may record what the value changes. */
+/**
+ * Parses `Kvorum-Changes`. `unknown` stores the value without a change record. Without the header the result is
+ * undefined, and the node records what the value changes.
+ */
 export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
   if (text === undefined) return undefined;
   if (text === "unknown") return NO_CHANGES;
@@ -144,7 +150,10 @@ export function idempotencyKeyOf(key: string | readonly string[] | undefined, li
   throw new ProblemError("bad-parameter", detail);
 }
 
-/** A grant's user (I1283), or else the name in the header, as UTF-8 or percent-encoded. Browsers can only send the second. */
+/**
+ * The writer's name to store with a version. With a grant it is the grant's user (I1283). Otherwise it comes from
+ * `Kvorum-Writer`, in UTF-8 or percent-encoded; browsers can only send the latter.
+ */
 export function writerOf({ caller, request }: Exchange): string | undefined {
   const header = request.headers["kvorum-writer"];
   if (header === undefined || caller.writer !== undefined) return caller.writer;
@@ -154,7 +163,7 @@ export function writerOf({ caller, request }: Exchange): string | undefined {
   return name;
 }
 
-/** Node returns each byte of a header as one character. */
+/** Decodes a header as UTF-8, if it is valid. Node.js returns each byte of a header as one character. */
 function utf8Of(header: string): string {
   const bytes = Buffer.from(header, "latin1");
   return isUtf8(bytes) ? bytes.toString("utf8") : header;

@@ -1,4 +1,7 @@
-/** The route at which another site calls. Only a link's token opens it, also in a cluster that asks for no credentials (I652). */
+/**
+ * The route at which another site opens a link's WebSocket. It always requires the link's token, even in a cluster that
+ * otherwise requires no credentials (I652).
+ */
 import { LINK_PROTOCOL, tokenIdOf } from "@kvorum/core";
 import { offers, upgradeProblem } from "../../../network/http/upgrades.js";
 import { LINK_HEADER } from "../../../network/links/reasons.js";
@@ -9,7 +12,10 @@ import type { Exchange } from "../exchange.js";
 import { ProblemError, type ProblemName } from "../problem.js";
 import type { Route } from "../routes.js";
 
-/** It is not measured, so a site that calls again and again does not keep a node from stopping. */
+/**
+ * The route has no `operation`, so its requests do not count as clients' traffic. A site that keeps reconnecting would
+ * otherwise delay a node that waits for its clients to leave before it stops.
+ */
 export const linkUpgradeRoutes: readonly Route[] = [
   { method: "GET", path: LINK_PATH, needs: "nothing", operation: undefined, handle },
 ];
@@ -27,7 +33,10 @@ function handle(exchange: Exchange): void {
   else whenCaughtUp(exchange, () => authorize(exchange, token));
 }
 
-/** Only a member that has heard a majority says that a token is unknown (I520). */
+/**
+ * Upgrades the connection if a link has this token. This member may have missed a new link, so it catches up with a
+ * majority before it says that the token is unknown (I520).
+ */
 function authorize(exchange: Exchange, token: string): void {
   const { links } = exchange.api.node;
   if (links.admit(token) !== undefined) return upgrade(exchange, token);
@@ -51,7 +60,8 @@ function upgrade(exchange: Exchange, token: string): void {
     );
   if (api.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
   exchange.awaits(api.linkTransport.acceptor(), (accept) => {
-    // The node or the link may have changed during the wait.
+    // The checks are repeated, because the node may have begun to stop, or the link may have been removed, while the
+    // WebSocket library was loading.
     exchange.refuseIfStopping();
     const take = api.node.links.admit(token);
     if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
@@ -61,7 +71,7 @@ function upgrade(exchange: Exchange, token: string): void {
   });
 }
 
-/** Writes it to the audit log. */
+/** Writes a denial to the audit log, and returns its error. */
 function refusal({ api, request }: Exchange, why: ProblemName, detail: string): ProblemError {
   api.access.denied({
     door: "http",

@@ -28,14 +28,18 @@ function list(exchange: Exchange, { query }: Target): void {
   exchange.json(200, { links: links.list().map((view) => statusOf(exchange, view)), now: Math.ceil(links.nowMs()) });
 }
 
-/** A token for some buckets changes only links of those (I654). */
+/**
+ * Wraps a handler that changes a link. A token that is limited to some buckets may change only links of those buckets
+ * (I654).
+ */
 function changing(change: (exchange: Exchange, name: string, body: Uint8Array) => void): Route["handle"] {
   return (exchange, { path, query }) => {
     parseQuery(query, []);
     const name = decodeSegment(path[PLACE_OF_NAME] ?? "", "the link's name");
     readBody(exchange, exchange.api.limits.httpDocumentBytesMax, (body) => {
       if (exchange.caller.buckets === undefined) return change(exchange, name, body);
-      // Another member may have made the link just now.
+      // Another member may have created the link just now. So this member catches up with a majority before it checks
+      // the link's buckets.
       whenHeard(exchange, (heard) => {
         const known = exchange.api.node.links.list().filter((link) => link.name === name);
         if (!heard.ok && known.length === 0) return exchange.fail(heard.failure);
@@ -93,7 +97,10 @@ function remove(exchange: Exchange, name: string): void {
   );
 }
 
-/** The request's own audit line has only its path, and so does not tell which data goes where. */
+/**
+ * Responds with the link's status, and writes an audit line with its buckets and target. The request's usual audit line
+ * has only the path, which does not tell which data goes where.
+ */
 function answer(exchange: Exchange, view: LinkView, about: object, token?: string): void {
   const { api, caller } = exchange;
   const { name: link, buckets, prefix, readOnly } = view;

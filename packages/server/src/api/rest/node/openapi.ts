@@ -1,4 +1,7 @@
-/** The operations on the process that answers, as OpenAPI describes them: health, backups, metrics and the console. */
+/**
+ * The operations on the node that serves the request, as OpenAPI describes them: health, backups, metrics and the
+ * console.
+ */
 import { BACKUP_TYPE } from "../backups/routes.js";
 import * as parameters from "../openapi/parameters.js";
 import {

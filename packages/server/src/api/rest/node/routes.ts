@@ -11,7 +11,7 @@ export const nodeRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/openapi.json", needs: "token", operation: undefined, handle: openApi },
 ];
 
-/** Always 200: if the process can answer, it is alive. */
+/** The liveness check. It always gives 200: a process that can respond is alive. */
 function live(exchange: Exchange): void {
   exchange.json(200, { status: "live" });
 }
@@ -43,7 +43,7 @@ function metrics(exchange: Exchange): void {
 
 let openApiBytes: Buffer | undefined;
 
-/** Built at the first request, because most nodes are never asked for it. */
+/** Serves the OpenAPI document. It is built at the first request, because most nodes are never asked for it. */
 function openApi(exchange: Exchange): void {
   openApiBytes ??= Buffer.from(JSON.stringify(openApiDocument()));
   exchange.send(200, { "Content-Type": "application/json" }, openApiBytes);

@@ -51,7 +51,7 @@ export function openApiDocument(): Json {
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: "/" }],
-    // The first, empty one is for clusters that ask for no tokens.
+    // The empty alternative makes the token optional, for clusters that require none.
     security: [{}, { token: [] }],
     tags: [
       { name: "keys", description: "Values, causal contexts and siblings" },

@@ -5,7 +5,10 @@ import { LIFETIME } from "../../../config/duration.js";
 import { itemAnswers, siblingsAnswers } from "../parameters.js";
 import { READ_NAME_CHARS } from "@kvorum/client/internal";
 
-/** A header's schema has one plain type: generators drop an operation with a union there, or fail to send the header. */
+/**
+ * One parameter of an operation. For a header, `schema` must have a single plain type: with a union, client generators
+ * drop the operation, or fail to send the header.
+ */
 export interface Parameter {
   readonly name: string;
   readonly in: "path" | "query" | "header";
@@ -108,7 +111,10 @@ export const loseWrites = query(
 
 const quorum = { oneOf: [{ type: "integer", minimum: 1, maximum: 99 }, { enum: ["one", "quorum", "all"] }] } as const;
 
-/** A default goes into the description. Generated clients would send that of a schema with each request, and some requests refuse the parameter. */
+/**
+ * Describes a query parameter. Its default is moved from the schema into the description, because generated clients
+ * would send a schema's default with every request, and some requests reject the parameter.
+ */
 export function query(
   name: string,
   description: string,
@@ -328,7 +334,7 @@ export const writeHeaders: readonly Parameter[] = [
   },
 ];
 
-/** For requests that only say who sends them. */
+/** Just the header `Kvorum-Writer`, for operations that take none of the other headers of a write. */
 export const writer = writeHeaders.filter(({ name }) => name === "Kvorum-Writer");
 
 export const ttl: Parameter = {

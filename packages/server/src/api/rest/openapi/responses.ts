@@ -1,4 +1,7 @@
-/** What the descriptions of all operations in the OpenAPI document are made of: their type, and answers with documents or problems. */
+/**
+ * The building blocks for describing operations in the OpenAPI document: their type, and helpers for responses with
+ * documents or errors.
+ */
 import type { DocumentName } from "../conflicts/schemas.js";
 import { retryAfterHeader, type Header, type Parameter } from "./parameters.js";
 import { PROBLEM_TYPE, problemKinds, type ProblemName } from "../problem.js";
@@ -31,7 +34,7 @@ export const write: ProblemName[] = [
   "storage-full",
 ];
 
-/** The error answers, one for each status. Several problems may have the same status. */
+/** The error responses of an operation, by status. Problems that have the same status share one response. */
 export function problems(...names: readonly ProblemName[]): Record<string, Response> {
   const responses: Record<string, Response> = {};
   for (const name of [...names, "unauthorized", "forbidden"] as const) {
@@ -62,7 +65,10 @@ export function plain(type: string, description: string): Response {
   };
 }
 
-/** Generators know bytes only as `application/octet-stream`, and read a response as the first type that they know. */
+/**
+ * The content of a binary body. `application/octet-stream` comes first, because client generators know bytes only under
+ * that type, and parse a response as the first type that they know.
+ */
 export function bytesContent(...otherTypes: readonly string[]): NonNullable<Response["content"]> {
   const types = ["application/octet-stream", ...otherTypes];
   return Object.fromEntries(types.map((type) => [type, { schema: { type: "string", format: "binary" } }]));

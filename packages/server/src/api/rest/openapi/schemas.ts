@@ -1,6 +1,6 @@
 /**
- * The zod schemas of the HTTP API by name, with those that belong to no topic. They check requests, and describe requests and answers in the
- * OpenAPI document.
+ * The zod schemas of the HTTP API by name, with those that belong to no topic. They check requests, and describe
+ * requests and responses in the OpenAPI document.
  */
 import { z } from "zod";
 import {

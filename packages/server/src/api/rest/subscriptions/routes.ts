@@ -13,12 +13,15 @@ import { subscriptionOrder, workReport, type SubscriptionList, type Subscription
 
 const PATH = "/v1/subscriptions/:bucket/:name";
 const PLACE_OF_NAME = 4;
-/** A ticket contains its key, so the tickets of one response can be this large. */
+/**
+ * The size limit for a worker's report. It returns the tickets of the changes that it was given, and each ticket
+ * contains its key, so a report can be large.
+ */
 const REPORT_BYTES_MAX = 1024 * 1024;
 
 export const subscriptionRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/subscriptions", needs: "observe", operation: undefined, handle: list },
-  // These two also need `list`, unless the subscription follows a single key.
+  // The next two routes also need the permission `list`, unless the subscription follows a single key.
   { method: "PUT", path: PATH, needs: "read", operation: undefined, handle: open },
   { method: "POST", path: `${PATH}/changes`, needs: "read", operation: undefined, handle: work },
   { method: "DELETE", path: PATH, needs: "configure", operation: undefined, handle: remove },

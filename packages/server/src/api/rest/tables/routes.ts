@@ -1,6 +1,7 @@
 /**
- * The stored names of a table, its items for `import` and `export`, and its definition and items for `restore`. These run DynamoDB's own operations, so the
- * same rules hold. A token is enough for them, and the DynamoDB API need not be open.
+ * The REST routes for DynamoDB tables: the names under which a table and its items are stored, its items for `import`
+ * and `export`, and its definition and items for `restore`. They run the DynamoDB API's own operations, so the same
+ * rules hold. An ordinary token is enough for them, and that API's port need not be open.
  */
 import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/model/errors.js";
@@ -20,10 +21,14 @@ import { tableDocuments } from "./schemas.js";
 
 const PATH = "/v1/tables/:name/items";
 const DEFINITION = "/v1/tables/:name/definition";
-/** Enough for the most tags and indexes with the longest names. */
+/**
+ * The size limit for a table's definition. It is enough for the maximum number of tags and indexes, with the longest
+ * names.
+ */
 const DEFINITION_BYTES_MAX = 512 * 1024;
 
-// The rights are on the table's name, which may be longer than a bucket's. Grants are not for tables.
+// These routes declare only `token`, and their handlers check the permissions. Those apply to the table's name, which
+// may be too long for a bucket's. Grants give no access to tables.
 export const tableRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },
@@ -34,7 +39,10 @@ export const tableRoutes: readonly Route[] = [
   { method: "POST", path: "/v1/tables/:name/restore", needs: "token", operation: "batch", handle: restoreItems },
 ];
 
-/** A refusal is not audited: commands ask before they use any name as a bucket's. */
+/**
+ * Tells under which bucket and key a table's item is stored. A denial here is not written to the audit log, because the
+ * command line asks this for every name before it uses it as a bucket's.
+ */
 function find(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["key", "sort"]);
   const name = nameOf(target);
@@ -77,7 +85,10 @@ function putItems(exchange: Exchange, target: Target): void {
   });
 }
 
-/** An item that is nested too deeply passes here, so that it is refused alone. */
+/**
+ * Parses a body with items. The limit on nesting is doubled, so that an item that is nested too deeply is rejected on
+ * its own later, and does not fail the whole request.
+ */
 function parsedItems(body: Uint8Array): Promise<unknown> {
   return withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
 }
@@ -114,7 +125,10 @@ function restoreItems(exchange: Exchange, target: Target): void {
   });
 }
 
-/** A caller without the `right` is refused before its body is read. The operation itself may need further rights. */
+/**
+ * The table in the path, for the steps of a restore. A caller without the permission `right` is rejected before the
+ * body is read. The operation itself may need further permissions.
+ */
 function restoredOf(exchange: Exchange, target: Target, right: Right): RestoredTable {
   exchange.needs(right, nameOf(target), "/v1/tables/:name");
   parseQuery(target.query, []);
@@ -132,7 +146,10 @@ interface Refused {
   readonly reason: string;
 }
 
-/** The failure of one item stands for the request, so it says that nothing was written only if that holds for all. */
+/**
+ * Stores the items, and returns those that were rejected as invalid. Any other error fails the whole request, with the
+ * effect `none` only if no item at all can have been stored.
+ */
 async function putAll<Item>(table: Writer<Item>, items: readonly Item[], atOnce: number): Promise<Refused[]> {
   const refused: Refused[] = [];
   let mayHaveStored = false;
@@ -156,7 +173,10 @@ async function putAll<Item>(table: Writer<Item>, items: readonly Item[], atOnce:
   return refused.sort((a, b) => a.index - b.index);
 }
 
-/** Items with one key must be written in order: if the first had to wait, it could otherwise replace the last. */
+/**
+ * Groups the items' indexes by primary key. Items with the same key must be written in order, or an earlier one that is
+ * delayed could overwrite a later one.
+ */
 function indexesByKey(table: Pick<TableItems, "identityOf">, items: readonly unknown[]): number[][] {
   const groups = new Map<string | number, number[]>();
   items.forEach((item, index) => {
@@ -207,7 +227,7 @@ function keyIn(cursor: string): unknown {
 function answer(exchange: Exchange, work: () => Promise<object>): void {
   const failed = (error: unknown): Outcome<never> => {
     if (!(error instanceof NodeFailure)) throw asProblem(error);
-    // These routes take no quorum parameters.
+    // The advice to lower `r` or `w` is removed from the message, because these routes take no quorum parameters.
     const detail = error.problem.detail.replace(/, or ask for fewer with [rw]$/, "");
     return { ok: false, failure: { ...error.problem, detail } };
   };

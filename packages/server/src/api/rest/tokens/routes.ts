@@ -34,7 +34,10 @@ export const tokenRoutes: readonly Route[] = [
   { method: "POST", path: "/v1/join-tokens", needs: "administer", operation: "tokens", handle: admitMember },
 ];
 
-/** A new token. Its text is not stored anywhere: who loses it needs another one. */
+/**
+ * Creates a token: its secret text, and the record to store. The record has only a hash of the text, so a lost token
+ * cannot be recovered.
+ */
 export function newToken(
   primitives: Primitives,
   asked: Pick<TokenRecord, "kind" | "name" | "rights" | "buckets" | "grants" | "expiresAtMs">,
@@ -51,7 +54,8 @@ function whoami(exchange: Exchange, { query }: Target): void {
 function list(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   const { access } = exchange.api;
-  // Also without a majority, because a token can be revoked then.
+  // The tokens are listed even if no majority responds, and marked as partial, because an administrator can still
+  // revoke one then.
   whenHeard(exchange, (heard) => {
     const tokens = access.tokens().map(documentOf);
     if (!heard.ok && tokens.length === 0) return exchange.fail(heard.failure);
@@ -60,7 +64,7 @@ function list(exchange: Exchange, { query }: Target): void {
   });
 }
 
-/** Each has a token, which belongs to the link and ends with it. */
+/** The links to which this site has invited another. Each has a token, which is valid until the link is removed. */
 function invitedLinks({ api }: Exchange): Pick<LinkView, "name" | "buckets">[] {
   return api.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
 }

@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about tokens, as in schemas.ts. */
+/** Zod schemas of the documents about tokens. */
 import { limits, rights, TOKEN_BUCKETS_MAX } from "@kvorum/core";
 import { z } from "zod";
 import { lifetime } from "../lifetimes.js";

@@ -60,7 +60,10 @@ function withTable<T extends Name>({ api }: Exchange, name: T): T {
   return { ...name, table: tableNameOf(api.tables?.catalog.ofBucket(name.bucket), name) };
 }
 
-/** Answers with what `documentOf` makes of all members' reports. One that is no valid report counts as none. */
+/**
+ * Asks all members for their reports on `topic`, and responds with what `documentOf` makes of them. A member whose
+ * report is invalid counts as unreached.
+ */
 function gather<S extends z.ZodType>(
   exchange: Exchange,
   query: Query,

@@ -1,4 +1,4 @@
-/** The JSON documents about clients' requests, as schemas.ts has the others. Reports of other members are checked by them, too. */
+/** Zod schemas of the documents about clients' requests. They also validate the reports that other members send. */
 import { z } from "zod";
 import { sampleFields } from "../../../observability/traffic/samples.js";
 import { explainedWrite } from "../keys/schemas.js";
@@ -14,7 +14,7 @@ const columns = Object.fromEntries(sampleFields.map((field) => [field, column]))
   typeof column
 >;
 
-/** What each member reports. */
+/** One member's report on the topic `traffic`: its request rates and latencies over time. */
 export const memberTraffic = z.object({
   everyMs: z.int().positive(),
   since: timestamp.meta({ description: "When the first sample began, in milliseconds since the epoch" }),
@@ -64,5 +64,5 @@ export const slowRequests = z.object({
   unreached,
 });
 
-/** The schemas by name, as in schemas.ts. */
+/** These schemas, by their names in the OpenAPI document. */
 export const trafficDocuments = { HotKeys: hotKeys, SlowRequests: slowRequests, Traffic: traffic } as const;

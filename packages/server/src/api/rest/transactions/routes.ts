@@ -28,7 +28,7 @@ import { attemptOf, idempotencyKeyOf, writerOf } from "../keys/write-headers.js"
 const PATH = "/v1/transactions";
 
 export const transactionRoutes: readonly Route[] = [
-  // The rights on the buckets are checked when the body has named them.
+  // The route needs only a valid token. The permissions on the buckets are checked once the body has named them.
   { method: "POST", path: PATH, needs: "credential", operation: "transaction", handle: transact },
 ];
 
@@ -42,7 +42,8 @@ function transact(exchange: Exchange, target: Target): void {
   const writer = writerOf(exchange);
   refuseHeadersOfOneKey(request.headers);
   const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, api.limits.transactionKeysMax);
-  // Base64 and JSON's escapes make values longer.
+  // The body may be twice as large as a transaction's frame in the peer protocol, because base64 and JSON's escapes
+  // make values longer.
   readInSteps(exchange, 2 * api.limits.clientFrameBytesMax, read, (operations) => {
     authorize(exchange, operations);
     const tooLarge = refusalOfValues(caller, operations);
@@ -120,7 +121,7 @@ function* transactionIn(body: Uint8Array, most: number): Steps<SentOperation[]> 
   return checked;
 }
 
-/** `ifMatch` is the condition as it was sent, for the text of a refusal. */
+/** An operation, with its condition `ifMatch` as the client sent it, which an error message may have to quote. */
 type SentOperation = Operation & { readonly ifMatch: string | undefined };
 
 function operationOf(document: z.infer<typeof transactionOperation>): SentOperation {
@@ -136,7 +137,7 @@ function versionIn(ifMatch: string): string {
   const versions = matchOf("ifMatch", ifMatch);
   if (versions === "any") return "*";
   if (versions.length > 1) throw new ProblemError("bad-parameter", "in a transaction, ifMatch is * or one entity tag");
-  // A weak tag and the tag "*" match nothing, like the empty version.
+  // A weak tag and the quoted tag "*" match no value. They become the empty version, which no value has.
   return versions.find((version) => version !== "*") ?? "";
 }
 
@@ -150,8 +151,11 @@ function authorize({ caller, api, request }: Exchange, operations: readonly Oper
 }
 
 /**
- * An available bucket is a mistake in the request, as it is for `If-Match`. A 409 would invite a retry.
- * The node's `detail` advises to make the bucket consistent. With a table's name, that would make an empty bucket beside the table.
+ * Fails a transaction that names a bucket which is not strongly consistent. That is a mistake in the request, so it
+ * gets 400, as `If-Match` does there; the node's 409 would invite a retry.
+ *
+ * The node's `detail` advises making the bucket consistent. If the name is a DynamoDB table's, that would only create
+ * an empty bucket of the same name, so other advice is given.
  */
 function refuseKind(
   { api }: Exchange,

@@ -1,4 +1,4 @@
-/** Zod schemas of a transaction and its answer, as in schemas.ts. */
+/** Zod schemas of a transaction and its response. */
 import { limits, operationKinds } from "@kvorum/core";
 import { z } from "zod";
 import { lifetime } from "../lifetimes.js";

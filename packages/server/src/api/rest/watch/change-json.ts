@@ -1,4 +1,7 @@
-/** The data of `change` events. The watchers of a node get the same objects, so each change is merged and printed once. */
+/**
+ * The JSON data of a watch's `change` events. All watchers on a node get the same `KeyChange` objects, so each change
+ * is merged and serialized only once.
+ */
 import type { KeyChange, Primitives } from "@kvorum/core";
 import { jsonBytes } from "../../../values/json-pieces.js";
 import type { RestContext } from "../exchange.js";
@@ -7,13 +10,19 @@ import { ItemMerges, type MergedItem } from "../keys/merged-reads.js";
 import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
-/** A large document that differs for each watcher comes in pieces, of which the watchers share the large ones. */
+/**
+ * A change as JSON. A large one that differs for each watcher, by its read name, is a list of pieces, so that the
+ * watchers share the large pieces.
+ */
 export type ChangeJson = Printed | readonly Buffer[];
 type Printed = string | Buffer;
 
 const CONTEXT_FIELD = ',"context":"';
 
-/** Larger documents are not copied for each watcher. */
+/**
+ * A change up to this size is kept as a string. A larger one stays a buffer, which the watchers share without copying
+ * it.
+ */
 const JOINED_BYTES_MAX = 16 * 1024;
 
 const plain = new WeakMap<KeyChange, Printed>();
@@ -28,7 +37,7 @@ export function changeJson(primitives: Primitives, change: KeyChange): ChangeJso
   return json;
 }
 
-/** @throws NodeFailure if the node is too busy */
+/** The JSON of each change, with the merge of its siblings. @throws NodeFailure if the node is too busy to merge */
 export async function mergedChangesJson(
   api: RestContext,
   bucket: string,
@@ -50,10 +59,14 @@ export async function mergedChangesJson(
   return all;
 }
 
-/** Each watcher of a document gets a context of its own. */
+/**
+ * Inserts a new read name into the context of a change's JSON, so that each watcher of a document gets a context of its
+ * own (named-reads.ts).
+ */
 function named(api: RestContext, { got }: KeyChange, json: Printed): ChangeJson {
   if (got.context.length === 0) return json;
-  // Only the key and the sort key come before this field, and the quotes in those are escaped.
+  // The first match is the real field: only the key and the sort key come before it, and any quotes in those are
+  // escaped.
   const at = json.indexOf(CONTEXT_FIELD) + CONTEXT_FIELD.length;
   const name = nameOfRead(api, kindOfRead(api, got));
   if (typeof json === "string") return json.slice(0, at) + name + json.slice(at);

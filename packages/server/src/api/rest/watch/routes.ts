@@ -13,7 +13,7 @@ import { isPassing, WatchStream } from "./stream.js";
 const PATH = "/v1/watch/:bucket";
 
 export const watchRoutes: readonly Route[] = [
-  // And `list` without a key.
+  // A watch that names no key also needs the permission `list`, which the handler checks.
   { method: "GET", path: PATH, needs: "read", reach: watched, operation: undefined, handle: watch },
 ];
 
@@ -27,7 +27,8 @@ function watch(exchange: Exchange, target: Target): void {
   const form = mergedFormOf(query);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
   exchange.needs(rightsToWatch(scope), scope.bucket, PATH, keysToWatch(scope));
-  // The cluster may begin to ask for tokens while the stream is open. A grant's signature need not be checked again.
+  // The stream calls this repeatedly, because the token may be revoked, or the cluster may begin to require tokens,
+  // while it is open. For a grant, only its validity is checked again, and not its signature.
   const isAllowed = (): boolean =>
     caller.isGrant === true
       ? caller.isValid
@@ -54,13 +55,16 @@ function watch(exchange: Exchange, target: Target): void {
     watching.delete(exchange);
     connections.endLasting(exchange.connection);
   });
-  // A browser repeats the address with each attempt, and adds the header.
+  // The header wins over the parameter: a reconnecting browser repeats the original URL with its old cursor, and sends
+  // the newer one as `Last-Event-ID`.
   const cursor = String(request.headers["last-event-id"] ?? "") || (query.get("cursor") ?? "");
-  // The stream begins with the first page, so that a refusal can have a status.
+  // The response begins only after the first page of changes has been fetched, so that a failure can still be sent with
+  // an error status.
   exchange.ask<ClientWatched>(
     (reply) => {
       const answer: typeof reply = (outcome) => {
-        // A browser gives up for good after an error status, so a stream that resumes waits an outage out.
+        // A browser's EventSource stops reconnecting after an error status. So a watch that resumes from a cursor
+        // starts its stream despite a temporary failure, and retries within it.
         const waits = !outcome.ok && cursor !== "" && isPassing(outcome.failure);
         reply(waits ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
       };

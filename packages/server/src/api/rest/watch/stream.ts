@@ -1,6 +1,7 @@
 /**
- * The events of one watcher. It asks the node for the next page only when the client has read the last, so a slow client
- * takes no more memory than two pages, and these count towards the memory of all connections (I427).
+ * The event stream of one watcher. It asks the node for the next page of changes only when the client has read the
+ * previous one. So a slow client holds at most two pages of memory, and these count toward the limit for all
+ * connections (I427).
  */
 import { Readable } from "node:stream";
 import { cursorAfter, type ClientWatched, type Failure, type Outcome, type WatchScope } from "@kvorum/core";
@@ -17,7 +18,7 @@ const RECONNECT_MS = 1_000;
 
 export class WatchStream extends Readable {
   #cursor = "";
-  /** Whether a page is asked for, or the first one is still to come. */
+  /** Whether a page has been requested from the node, or the first one is still to come. */
   #isBusy = true;
   #isOver = false;
   #countedBytes = 0;
@@ -32,7 +33,7 @@ export class WatchStream extends Readable {
     super({ highWaterMark: 1 });
   }
 
-  /** `cursor`: what the client has sent, if anything. */
+  /** Starts the stream with its first page. `cursor` is the one that the client has sent, or empty. */
   begin(cursor: string, first: ClientWatched): void {
     if (!this.exchange.open) return;
     this.#cursor = cursor || first.cursor;
@@ -46,7 +47,8 @@ export class WatchStream extends Readable {
   override _read(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // All watchers get their events before any of them asks for more.
+    // The next page is requested in a later turn of the event loop, so that all watchers get their events before any of
+    // them asks for more.
     setImmediate(() => this.#ask());
   }
 
@@ -72,7 +74,10 @@ export class WatchStream extends Readable {
     this.exchange.api.clock.after(RETRY_MS, () => this.#ask());
   }
 
-  /** If the node is too busy to merge, the cursor stays, and the page is asked for again. */
+  /**
+   * Sends a page's changes, merged if the client asked for that. If the node is too busy to merge, the cursor does not
+   * advance, and the page is requested again.
+   */
   #show(page: ClientWatched): void {
     const { api } = this.exchange;
     if (this.form === undefined)
@@ -101,7 +106,8 @@ export class WatchStream extends Readable {
       text += "\n\n";
     }
     if (isReset) text = `event: reset\nid: ${cursor}\ndata: {}\n\n`;
-    // An id without data is no event, but the client resumes from it.
+    // An empty page sends its cursor as an ID without data. That fires no event in the client, but a reconnect resumes
+    // from it.
     else if (changes.length === 0) text = cursor === this.#cursor ? ":\n\n" : `id: ${cursor}\n\n`;
     this.#cursor = cursor;
     for (const piece of pieces) this.push(piece);
@@ -121,7 +127,10 @@ export class WatchStream extends Readable {
     this.#cancelLook = clock.after(LOOK_MS, () => this.#look());
   }
 
-  /** The client connects again, and then hears why, or reaches another node. */
+  /**
+   * Ends the stream without an error event. The client then reconnects, and either gets the reason as a status, or
+   * reaches another node.
+   */
   #end(): void {
     if (!this.#isOver) this.push(null);
     this.#isOver = true;
