@@ -99,6 +99,42 @@ test.concurrent("frames: the simulator's counts are printed", async () => {
   expect(stdout).toMatch(/^\| get \| 5\.0 \|$/m);
 });
 
+/** Runs `ordinary` or `flood` on a few small documents, and gives the tables that it has saved. */
+async function paced(...args: string[]): Promise<Record<"lines" | "idle", Record<string, string | number>[]>> {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
+  try {
+    const out = join(folder, "result.json");
+    await run(...args, "--members", "3", "--value-size", "1000", "--records", "50", "--out", out);
+    return JSON.parse(await readFile(out, "utf8"));
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}
+
+test.concurrent("ordinary: every kind of request is sent, and its CPU time and frames are counted", async () => {
+  const brief = ["--rate", "20", "--warmup", "0.001", "--rounds", "1", "--seconds", "0.1"];
+  const { lines, idle } = await paced("ordinary", "--via", "client,http", "--systems", "kvorum,null", ...brief);
+  expect(lines).toHaveLength(2 * 14 + 3);
+  for (const line of lines) {
+    // A busy machine can make any request time out.
+    expect(line["failed"]).toMatch(/^(0|((timeout|overloaded|HTTP 50[34]): \d+(, )?)+)$/);
+    expect(line["server CPU, µs"]).toBeGreaterThan(0);
+  }
+  // A read asks a second node, which responds, and the client gets a response. Hedged reads come on top.
+  expect(lines[0]).toMatchObject({ request: "get", caller: "Kvorum, client" });
+  expect(Number(lines[0]!["own frames"])).toBeGreaterThanOrEqual(3);
+  expect(idle.map(({ system }) => system)).toEqual(["Kvorum", "baseline"]);
+});
+
+test.concurrent("flood: no more is served than was sent", async () => {
+  const brief = ["--warmup", "0.2", "--concurrency", "4", "--seconds", "0.4", "--recovery", "0.1"];
+  const { lines } = await paced("flood", "--systems", "null", "--times", "0.5,2", ...brief);
+  expect(lines).toMatchObject(["0.5 ×", "2 ×"].map((flood) => ({ request: "patch", flood, failed: "0" })));
+  // The schedule rounds its number of requests up.
+  const oneRequest = 1 / (0.4 * Number(lines[0]!["capacity, requests/s"]));
+  expect(Number(lines[0]!["served within 1 s, share of the capacity"])).toBeLessThanOrEqual(0.505 + oneRequest);
+});
+
 interface TailFigures {
   readonly requests: number;
   readonly failures: object;
@@ -150,6 +186,7 @@ test.concurrent("tail: every caller keeps its rate through each event, and no re
 test.for([
   [["tail", "--via", "udp"], "--via: udp is none of tcp, urls, http\n"],
   [["tail", "--turns", "6"], "--turns: at most one for each of the 5 members, not 6\n"],
+  [["ordinary", "--records", "70"], "--records: a multiple of 50, not 70\n"],
   [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],
   [["growth", "keys", "many"], "COUNT: a number above 0, not many\n"],

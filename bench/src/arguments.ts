@@ -4,7 +4,7 @@ import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "repair backups migration growth size frames storm tail shares secure consistent ranges queue indexes dynamodb links poor-links subscriptions yjs offline".split(
+  "repair backups migration growth size frames ordinary flood storm tail shares secure consistent ranges queue indexes dynamodb links poor-links subscriptions yjs offline".split(
     " ",
   );
 
@@ -45,8 +45,8 @@ const usage = `usage: npm run bench -- [flags], or npm run bench -- SUBCOMMAND (
                               these by default; also mostly-read and modify
   --workloads a,b,c,w,f       YCSB's names for half, mostly-read, read, put and modify
   --systems ${ownSystems.join()}
-  --peers, --no-peers         Redis Cluster, NATS, etcd and MongoDB; a run of the whole
-                              matrix has those whose server and client are installed
+  --peers, --no-peers         Redis Cluster, NATS, etcd, MongoDB and PostgreSQL; a run of the
+                              whole matrix has those whose server and client are installed
   --members 3                 of Kvorum and of the null
   --concurrency 64            requests in flight; with a list, a line for each
   --rates 500,2000            the row half again, so many requests a second also while
@@ -152,6 +152,12 @@ export function refuse(message: string): never {
 
 export function oneOf<T extends string>(what: string, text: string, names: readonly T[]): T {
   return names.find((name) => name === text) ?? refuse(`${what}: ${text} is none of ${names.join(", ")}`);
+}
+
+/** The names in the list `text`, in the order of `names`. */
+export function someOf<T extends string>(what: string, text: string, names: readonly T[]): T[] {
+  const chosen = new Set(text.split(",").map((each) => oneOf(what, each, names)));
+  return names.filter((each) => chosen.has(each));
 }
 
 export function positive(what: string, text: string): number {

@@ -11,10 +11,17 @@ const READY_TIMEOUT_MS = 30_000;
 const STOP_TIMEOUT_MS = 40_000;
 const LAST_WORDS_CHARS = 4_000;
 
-const processes: ChildProcess[] = [];
+export interface RunOptions {
+  /** The user and group of the program, if they are not those of this process. */
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
+  /** Ends the program at once, in place of SIGKILL, when this process exits. */
+  readonly exitSignal?: NodeJS.Signals;
+}
+
+const processes = new Map<ChildProcess, NodeJS.Signals>();
 const folders: string[] = [];
 process.on("exit", () => {
-  for (const child of processes) child.kill("SIGKILL");
+  for (const [child, signal] of processes) child.kill(signal);
   for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
@@ -38,9 +45,10 @@ export class Child {
   private constructor(
     readonly name: string,
     child: ChildProcess,
+    exitSignal: NodeJS.Signals = "SIGKILL",
   ) {
     this.#process = child;
-    processes.push(child);
+    processes.set(child, exitSignal);
     this.#exit = once(child, "exit");
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
       this.#words = (this.#words + text).slice(-LAST_WORDS_CHARS);
@@ -49,8 +57,8 @@ export class Child {
   }
 
   /** Runs an installed program. The caller must find out when it is ready. */
-  static run(name: string, command: string, args: readonly string[]): Child {
-    return new Child(name, spawn(command, args, { stdio: ["pipe", "ignore", "pipe"] }));
+  static run(name: string, command: string, args: readonly string[], { user, exitSignal }: RunOptions = {}): Child {
+    return new Child(name, spawn(command, args, { stdio: ["pipe", "ignore", "pipe"], ...user }), exitSignal);
   }
 
   /** Runs one of our scripts and waits for a line that starts with `ready`. Rejects with the process' stderr if it ends before or takes too long. */
@@ -59,8 +67,9 @@ export class Child {
     script: string,
     args: readonly string[],
     readyMs = READY_TIMEOUT_MS,
+    nodeFlags: readonly string[] = [],
   ): Promise<Child> {
-    const process_ = spawn(process.execPath, [script, ...args], { stdio: ["pipe", "pipe", "pipe"] });
+    const process_ = spawn(process.execPath, [...nodeFlags, script, ...args], { stdio: ["pipe", "pipe", "pipe"] });
     const child = new Child(name, process_);
     const ready = new Promise<void>((resolve) => {
       createInterface({ input: process_.stdout }).on("line", (line) => {

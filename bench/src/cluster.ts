@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly hasDynamodb?: boolean;
   /** A script to run in place of `kvorum`. */
   readonly program?: string;
+  /** Flags of Node.js itself. */
+  readonly nodeFlags?: readonly string[];
   /** Gets what the members log after their start. */
   readonly onLog?: (text: string) => void;
 }
@@ -103,7 +105,7 @@ export class Cluster {
   }
 
   async startNode(name: string): Promise<Child> {
-    const { flags = [], isSecure, hasDynamodb, program = KVORUM } = this.options;
+    const { flags = [], nodeFlags = [], isSecure, hasDynamodb, program = KVORUM } = this.options;
     const args = [
       "start",
       "--name",
@@ -119,7 +121,7 @@ export class Cluster {
       ...(name === "n1" ? [] : ["--seeds", this.#address("n1", 1)]),
       ...(isSecure ? ["--auth", "--join-token", this.#joinToken, "--tls", join(this.folder, "certs", name)] : []),
     ];
-    const child = await Child.start(name, program, args, DEADLINE_MS);
+    const child = await Child.start(name, program, args, DEADLINE_MS, nodeFlags);
     child.onWords = this.options.onLog;
     this.#running.set(name, child);
     return child;

@@ -30,6 +30,7 @@ const titles: Readonly<Record<SystemName, string>> = {
   nats: "NATS KV",
   etcd: "etcd",
   mongodb: "MongoDB",
+  postgres: "PostgreSQL",
 };
 
 export function markdown(lines: readonly Cells[]): string {

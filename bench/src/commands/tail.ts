@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { oneOf, positive, refuse, subcommandFlags, whole } from "../arguments.js";
+import { positive, refuse, someOf, subcommandFlags, whole } from "../arguments.js";
 import { isOnPath } from "../child.js";
 import { machine, machineText, save } from "../output.js";
 import { hasLibrary, isInstalled } from "../systems/peer.js";
@@ -121,12 +121,6 @@ async function measure(title: string, store: Store): Promise<Observed[]> {
     console.error(`${title}: ${uncounted.length} requests failed in the warm-up or between turns. The first: ${first}`);
   }
   return observe([...store.callers.keys()], turns, samples);
-}
-
-/** The names in `text`, in the order of `names`. */
-function someOf<T extends string>(what: string, text: string, names: readonly T[]): T[] {
-  const chosen = new Set(text.split(",").map((each) => oneOf(what, each, names)));
-  return names.filter((each) => chosen.has(each));
 }
 
 function checkOptions(): void {

@@ -13,6 +13,7 @@ const nullProcess = fileURLToPath(new URL("../null/process.js", import.meta.url)
 
 interface NullNodes {
   readonly servers: System["servers"];
+  readonly children: readonly Child[];
   readonly ports: readonly number[];
   /** Where they take `PutItem`. */
   readonly httpPorts: readonly number[];
@@ -28,7 +29,8 @@ export async function startNullNodes(isDurable: boolean, members: number, valueB
     const args = ["--http", String(port + members), String(valueBytes), store, String(port), ...others];
     return Child.start(`null ${port}`, nullProcess, args);
   });
-  return { servers: serversOf(await Promise.all(started)), ports, httpPorts: ports.map((port) => port + members) };
+  const children = await Promise.all(started);
+  return { servers: serversOf(children), children, ports, httpPorts: ports.map((port) => port + members) };
 }
 
 export async function startNull(isDurable: boolean, options: SystemOptions): Promise<System> {

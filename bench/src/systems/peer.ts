@@ -2,14 +2,14 @@
 import { connect } from "node:net";
 import { KvorumError } from "@kvorum/client";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
-import { Child, isOnPath, scratchFolder } from "../child.js";
+import { Child, isOnPath, scratchFolder, type RunOptions } from "../child.js";
 import { freePorts } from "../ports.js";
 import { rows, type RowName } from "../rows.js";
 import { lookUntil } from "../until.js";
 import { orderOf, targetOfCall, type Order } from "./documents.js";
 import { filledOnce, serversOf, type System, type SystemOptions } from "./system.js";
 
-export type PeerName = "redis" | "nats" | "etcd" | "mongodb";
+export type PeerName = "redis" | "nats" | "etcd" | "mongodb" | "postgres";
 
 /** What the benchmark needs from a store's client library. */
 export interface PeerClient {
@@ -33,6 +33,7 @@ export interface Peer {
   /** The npm package of the client, if it needs one. Kvorum does not depend on it: install it with `npm install --no-save`. */
   readonly library?: string;
   readonly processes: number;
+  readonly runOptions?: RunOptions;
   /** The arguments of process `i`, with its files below `folder`. */
   args(i: number, base: number, folder: string): readonly string[] | Promise<readonly string[]>;
   connect(base: number): Promise<PeerClient | DocumentClient>;
@@ -53,16 +54,23 @@ export function hasLibrary({ library }: Peer): boolean {
   }
 }
 
-export async function startPeer(peer: Peer, options: SystemOptions): Promise<System> {
-  const { name, about, processes } = peer;
+/** Resolves when all servers listen. `base` is the first one's port. */
+export async function startServers(peer: Peer): Promise<{ readonly base: number; readonly children: Child[] }> {
+  const { name, processes } = peer;
   const base = await freePorts();
   const folder = scratchFolder();
   const children: Child[] = [];
   for (let i = 0; i < processes; i++) {
-    children.push(Child.run(`${name} ${i}`, peer.program, await peer.args(i, base, folder)));
+    children.push(Child.run(`${name} ${i}`, peer.program, await peer.args(i, base, folder), peer.runOptions));
   }
   for (let i = 0; i < processes; i++)
     await lookUntil(`${name} listens on ${base + i}`, () => isOpen(base + i), PATIENCE);
+  return { base, children };
+}
+
+export async function startPeer(peer: Peer, options: SystemOptions): Promise<System> {
+  const { name, about } = peer;
+  const { base, children } = await startServers(peer);
   const client = await peer.connect(base);
   const prepare = "insert" in client ? documentRowsOf(name, client, options) : plainRowsOf(name, client, options);
   return { name, about, servers: serversOf(children), prepare };

@@ -7,6 +7,7 @@ import { lookUntil } from "../until.js";
 import { etcdClient } from "./etcd-client.js";
 import { startReplicaSet } from "./mongodb-client.js";
 import { load, type DocumentClient, type Peer, type PeerClient } from "./peer.js";
+import { postgres } from "./postgres.js";
 
 const run = promisify(execFile);
 const PATIENCE = { deadlineMs: 60_000, pauseMs: 200, pauseMsMax: 1_000 };
@@ -167,4 +168,4 @@ export const mongodb: Peer = {
   },
 };
 
-export const peers: readonly Peer[] = [redis, nats, etcd, mongodb];
+export const peers: readonly Peer[] = [redis, nats, etcd, mongodb, postgres];

@@ -65,6 +65,6 @@ async function measure(caller: string, kind: Kind, dueMs: number, send: () => Pr
 }
 
 /** MongoDB's errors have a `codeName`, and those of etcd's client only a class. */
-function codeOf(error: Error & { readonly code?: unknown; readonly codeName?: string }): string {
+export function codeOf(error: Error & { readonly code?: unknown; readonly codeName?: string }): string {
   return error.codeName ?? (typeof error.code === "string" ? error.code : error.constructor.name);
 }
