@@ -369,7 +369,7 @@ describe("with TLS", () => {
     const made = await run(["token", "create", "app", "--grants", "--right", "read,write"], admin());
     const [, KVORUM_GRANT_KEY = ""] = /^KVORUM_GRANT_KEY=(.*)$/m.exec(made.stdout.toString()) ?? [];
     expect((await run(["token", "list"], admin())).stdout.toString()).toMatch(/^app .* read write \(grants\)/m);
-    const guide = await readFile(new URL("../docs/reference/browser-details.md", import.meta.url), "utf8");
+    const guide = await readFile(new URL("../docs/guide/grants.md", import.meta.url), "utf8");
     const [, program = ""] = /```python\n(.*?)```/s.exec(guide) ?? [];
     const env = { PATH: process.env["PATH"], KVORUM_GRANT_KEY };
     const grant = execFileSync("python3", ["-c", program], { env, encoding: "utf8" }).trim();

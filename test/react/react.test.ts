@@ -1,5 +1,5 @@
 // tier: more
-/** React's hooks in Chromium under StrictMode and on a server, and the code of docs/guide/browsers.md. */
+/** React's hooks in Chromium under StrictMode and on a server, and the code of docs/guide/react.md. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -20,8 +20,7 @@ import { looks, openPage, useBrowser, type ConsolePage } from "../support/browse
 import { DEADLINE_MS } from "../support/until.js";
 import type { Props } from "./probe.js";
 
-const GUIDE = "docs/guide/browsers.md";
-const DETAILS = "docs/reference/browser-details.md";
+const GUIDE = "docs/guide/react.md";
 
 useBrowser();
 
@@ -251,7 +250,7 @@ it("the code of the guide compiles strictly, and works in React and in Vue", asy
   const files = {
     "package.json": '{ "type": "module" }',
     "with-react.tsx": codeOf(GUIDE, "tsx"),
-    "with-vue.ts": codeOf(DETAILS, "ts"),
+    "with-vue.ts": codeOf(GUIDE, "ts"),
     "page.ts": `import { createApp, h } from "vue"; import "./with-react.js"; import { useList } from "./with-vue.js";
       createApp({ setup() {
         const { editor, all } = useList("a");

@@ -1,5 +1,5 @@
 /**
- * Hooks for React 18 and later: `live`, `edit` and `editAll` for as long as a component is mounted (docs/guide/browsers.md#react).
+ * Hooks for React 18 and later: `live`, `edit` and `editAll` for as long as a component is mounted (docs/guide/react.md).
  * @packageDocumentation
  */
 export { useEditor, type EditorSource, type EditorState, type UseEditorOptions } from "./react/use-editor.js";

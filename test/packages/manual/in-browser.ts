@@ -1,4 +1,4 @@
-/** Runs the guide for browsers in Chromium, on the tutorial's cluster and origin: with grants from the guide's own signer, and through an outage. */
+/** Runs the guides for browsers in Chromium, on the tutorial's cluster and origin: with grants from the guides' own signer, and through an outage. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -9,15 +9,23 @@ import { openPage } from "../../support/browser.js";
 import { expectAsPromised, follow } from "../../support/guide.js";
 import { kvorum } from "../../support/program.js";
 import { DEADLINE_MS } from "../../support/until.js";
-import { promisedBy, readPage, type Program } from "./pages.js";
+import { parsePage, promisedBy, root, type Page, type Program } from "./pages.js";
 import type { Project } from "./project.js";
 
 /** Those that the compiler's `lib` or Node's types allow, or soon will, and that the oldest supported browsers lack. */
 const NEWER_APIS =
   /AbortSignal\.any|URL\.(canParse|parse)\b|withResolvers|\.groupBy|fromAsync|[sot]WellFormed|new (Async)?DisposableStack/g;
 
+/** These guides as one page, because the examples of the last two continue the program of browsers.md. */
+export function readBrowserGuides(): Page {
+  const names = ["grants.md", "browsers.md", "editors.md", "offline.md"];
+  const text = names.map((name) => readFileSync(join(root, "docs/guide", name), "utf8")).join("\n");
+  // test/access.test.ts runs the signer in Python.
+  return parsePage("docs/guide/browsers.md", text.replace("```python", "```text"));
+}
+
 export async function readInBrowser({ reader, following, addressOf, cwd, origin }: Project): Promise<void> {
-  const { steps, programs } = readPage("docs/guide/browsers.md");
+  const { steps, programs } = readBrowserGuides();
   expect(programs).toHaveLength(2);
   const [signer, script] = programs as [Program, Program];
   const url = `http://${addressOf("7400")}`;

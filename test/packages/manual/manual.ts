@@ -11,11 +11,11 @@ import { Dev } from "../../support/dev.js";
 import { freePortBase } from "../../support/node.js";
 import { kvorum } from "../../support/program.js";
 import { until } from "../../support/until.js";
+import { readBrowserGuides } from "./in-browser.js";
 import { pagePaths, parsePage, promisedBy, readPage, root, TESTED_ELSEWHERE, type Program } from "./pages.js";
 import { Reader } from "./reader.js";
 import { describeTutorial } from "./tutorial.js";
 
-const BROWSERS = "docs/guide/browsers.md";
 const CLIENT = "packages/client/README.md";
 const run = promisify(execFile);
 
@@ -46,7 +46,7 @@ export function describeManual(tarball: string, installed: () => Installed): voi
       reader = new Reader(withKvorum, base, following);
       clientReader = new Reader(withClient, base, following);
       complaints = [
-        await reader.compile(paths.map((path) => readPage(path))),
+        await reader.compile([...paths.map((path) => readPage(path)), readBrowserGuides()]),
         await clientReader.compile([readPage(CLIENT)]),
       ];
       await dev.ready();
@@ -58,7 +58,7 @@ export function describeManual(tarball: string, installed: () => Installed): voi
 
     it("compiles as strict TypeScript", () => expect(complaints.join("")).toBe(""));
 
-    it.each(paths.filter((path) => path !== BROWSERS))("%s", (path) => reader.read(readPage(path)));
+    it.each(paths)("%s", (path) => reader.read(readPage(path)));
     it(CLIENT, () => clientReader.read(readPage(CLIENT)));
 
     it("has only commands of npm that exist", () => {

@@ -5,13 +5,18 @@ import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("../../..", import.meta.url));
 
-/** Operators' pages that start nodes, containers or proxies of their own, with the test that follows each. */
+/** Pages that need a browser, or start nodes, containers or proxies of their own, with the test that follows each. */
 export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "access.md": "test/guide-operators.test.ts",
   "links.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
   "deployment.md": "test/guide-kubernetes.test.ts",
   "python.md": "test/manual.test.ts",
+  "grants.md": "test/packages/manual/in-browser.ts",
+  "browsers.md": "test/packages/manual/in-browser.ts",
+  "editors.md": "test/packages/manual/in-browser.ts",
+  "offline.md": "test/packages/manual/in-browser.ts",
+  "react.md": "test/react/react.test.ts",
   "tutorial.md": "test/packages/manual/tutorial.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };
@@ -38,8 +43,6 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
       .replaceAll("\\\n", "")
       .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
       .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),
-  // test/react/react.test.ts runs the block for React.
-  "docs/guide/browsers.md": (text) => text.replace("```tsx", "```text"),
   // test/telemetry.test.ts loads the file for nodes.
   "docs/guide/observability.md": (text) => text.replace("```cjs", "```text"),
   // The short program for operators has no types.
@@ -65,7 +68,7 @@ export interface Page {
 export function pagePaths(checkout = root): string[] {
   const guides = readdirSync(join(checkout, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
-  const details = ["http-details", "merging", "testing-details", "tracing"];
+  const details = ["http", "merging", "tracing"];
   paths.push(...details.map((name) => `docs/reference/${name}.md`));
   return paths.filter((path) => readFileSync(join(checkout, path), "utf8").includes("```"));
 }

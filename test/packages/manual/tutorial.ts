@@ -116,7 +116,7 @@ export function describeTutorial(tarball: string, reader: () => Reader): void {
       for (const { mistakes } of windows) expect(mistakes).toEqual([]);
     });
 
-    it("docs/guide/browsers.md runs on the same cluster", () => readInBrowser(project));
+    it("the guides for browsers run on the same cluster", () => readInBrowser(project));
 
     it("both pages keep working when the node that they use is killed", async () => {
       await project.readThrough("Kill a node");

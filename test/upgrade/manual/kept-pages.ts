@@ -15,12 +15,9 @@ export interface KeptPage {
   readonly programs: Readonly<Record<string, string>>;
 }
 
-/** Its programs need a browser. */
-const BROWSERS = "docs/guide/browsers.md";
-
 /** `root`: the release's checkout. */
 export function keptPagesOf(root: string): KeptPage[] {
-  const paths = [...pagePaths(root).filter((path) => path !== BROWSERS), "packages/client/README.md"];
+  const paths = [...pagePaths(root), "packages/client/README.md"];
   return [
     ...paths.map((path) => kept(readPage(path, root), false)),
     ...operatorPages(root).map((page) => kept(page, true)),

@@ -1,4 +1,4 @@
-/** Where a client keeps its local copy and its unsent changes (docs/guide/browsers.md#work-offline). */
+/** Where a client keeps its local copy and its unsent changes (docs/guide/offline.md). */
 
 /**
  * A key-value store on the device, for the option `offline`. Keys are short, begin with `kvorum`, and

@@ -1,5 +1,5 @@
 /**
- * The editor of one document, which saves a user's changes in the background (docs/guide/browsers.md, decision 92). This
+ * The editor of one document, which saves a user's changes in the background (docs/guide/editors.md, decision 92). This
  * is its public face. editor-state.ts has its states, and editor-driver.ts runs them. A list editor has an `Editor` for
  * each item that the user changes.
  */

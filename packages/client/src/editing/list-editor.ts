@@ -1,5 +1,5 @@
 /**
- * The editor of a whole collection (docs/guide/browsers.md, decision 108). It has no logic of its own for saving or
+ * The editor of a whole collection (docs/guide/editors.md, decision 108). It has no logic of its own for saving or
  * merging. One watch and one range query keep its rows up to date, and each row that the user changes gets an
  * {@link Editor}.
  */

@@ -326,7 +326,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   /**
    * Opens an editor for a document. It saves the user's changes as they type, and merges in the changes of others
-   * (docs/guide/browsers.md).
+   * (docs/guide/editors.md).
    */
   edit(key: Key, options: EditorOptions = {}): Editor<T> {
     checkOptions(taken("documents.edit", options));

@@ -81,7 +81,7 @@ export interface ConnectOptions extends ClientDefaults {
   /** The certificates for a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * Lets editors work without a network (docs/guide/browsers.md#work-offline). Pass the name of an IndexedDB database,
+   * Lets editors work without a network (docs/guide/offline.md). Pass the name of an IndexedDB database,
    * or a store such as `fileStore(directory)`. Each user needs a separate one. With this option, `connect` does not
    * wait for the cluster.
    */
