@@ -1,7 +1,7 @@
 /** Who may import whom (ARCHITECTURE.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
 const rooms = "access|ring|replication|quorum|versions|gossip|merkle|ordering";
 /** The one place where ports get their adapters. */
-const composition = "^packages/server/src/runtime/run-node\\.ts$";
+const composition = "^packages/server/src/runtime/(run-node\\.ts$|stages/)";
 
 /** The folders and files of `core/src/node`, from the bottom up: each may import only itself and those before it. */
 const nodeOrder = [

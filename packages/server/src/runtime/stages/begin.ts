@@ -1,0 +1,57 @@
+/** The last stage of a start: the node advertises its addresses, begins its background work, and reports that it runs. */
+import { systemClock, wakeAfter } from "@kvorum/client/internal";
+import type { Node } from "@kvorum/core";
+import { version } from "../../base/version.js";
+import { isExposed } from "../../config/exposure.js";
+import { formatSize } from "../../config/size.js";
+import { addressText, reachable } from "../addresses.js";
+import type { NodeInProcess } from "../running-node.js";
+import { watchBuild } from "../watch-build.js";
+import type { Adapters } from "./adapters.js";
+import type { Apis } from "./apis.js";
+import type { Core } from "./core.js";
+import type { Startup } from "./prepare.js";
+
+/** Resolves when the node serves requests. `built` is {@link NodeInProcess.built}. */
+export async function beginServing(
+  startup: Startup,
+  { folder }: Adapters,
+  core: Core,
+  apis: Apis,
+): Promise<Pick<NodeInProcess, "built">> {
+  const { config, shutdown, log, memory, fatal, late } = startup;
+  const { node, peer } = core;
+  const { http } = apis;
+  const whereabouts = {
+    address: addressText(config.advertise ?? (peer && reachable(peer))),
+    http: addressText(config.httpAdvertise ?? (http && reachable(http))),
+  };
+  late.httpAddress = whereabouts.http;
+  config.scratch?.peers.add(whereabouts.address);
+  if (isExposed(config)) log("warn", "other machines can use this node without a token, or read what it sends");
+  core.begin({ ...whereabouts, isExposed: isExposed(config), version });
+  apis.startTableJobs();
+  const { built, end } = watchBuild(node, systemClock, log);
+  shutdown.background.defer(end);
+  const refused = await Promise.race([readyOrLate(node), fatal.received]);
+  if (refused instanceof Error) throw refused;
+  log("info", "started", { version, ...whereabouts, data: folder.path, memory: formatSize(memory.budgetBytes) });
+  return { built };
+}
+
+/**
+ * How long a start waits until the node is ready. A node with an existing data directory first asks the other members
+ * whether the directory is an outdated copy, and they may be unreachable.
+ */
+const READY_WAIT_MS = 500;
+const POLL_MS = 5;
+
+/**
+ * Resolves when the node is ready, or after {@link READY_WAIT_MS}. In the second case the node serves what it can. The other
+ * members refuse an outdated copy of a data directory within one round trip, so such a start fails instead of reporting `ready`.
+ */
+async function readyOrLate(node: Node): Promise<void> {
+  const endMs = systemClock.monotonicMs() + READY_WAIT_MS;
+  while (!node.ready() && systemClock.monotonicMs() < endMs)
+    await new Promise<void>((resolve) => wakeAfter(POLL_MS, resolve));
+}

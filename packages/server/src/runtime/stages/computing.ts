@@ -1,0 +1,43 @@
+/** The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory with the node's. */
+import { systemClock } from "@kvorum/client/internal";
+import type { Primitives } from "@kvorum/core";
+import { Gauge } from "../memory/gauge.js";
+import { ownMemory } from "../memory/resident.js";
+import { collectGarbage } from "../tune-v8.js";
+import { workerProgram } from "../workers/program.js";
+import { createWorkers, type Workers } from "../workers/worker.js";
+import type { Data } from "./data.js";
+import type { Startup } from "./prepare.js";
+
+export interface Computing {
+  readonly workers: Workers;
+  readonly gauge: Gauge;
+  /** The primitives for the core and the APIs. They pass large computations to the workers. */
+  readonly primitives: Primitives;
+}
+
+export function startComputing(startup: Startup, { store }: Data): Computing {
+  const { shutdown, log, faults, memory, availableBytes, primitives: plainPrimitives } = startup;
+  const onMistake = (op: string, error: unknown): void =>
+    void faults.report("request-failed", "request failed", { op, why: error instanceof Error ? error.stack : error });
+  const workers = createWorkers({
+    program: workerProgram,
+    memory: memory.limits,
+    primitives: { ...plainPrimitives, onMistake },
+    clock: systemClock,
+    log,
+    gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
+  });
+  shutdown.resources.defer(() => workers.close());
+  const gauge: Gauge = new Gauge({
+    limitBytes: availableBytes,
+    clock: systemClock,
+    log,
+    workers,
+    ownMemory,
+    collectGarbage,
+    emptyCaches: () => store.releaseCache?.(),
+  });
+  shutdown.background.defer(gauge.watch());
+  return { workers, gauge, primitives: { ...plainPrimitives, onMistake, offload: workers.offload } };
+}

@@ -1,0 +1,73 @@
+/** The first stage of a start: everything that needs neither the data directory nor a port. */
+import { randomInt } from "node:crypto";
+import { createPrimitives, mergeText, schemaValidator, systemClock } from "@kvorum/client/internal";
+import { Faults, planMemory, type Log, type MemoryPlan, type Node, type Primitives, type Starter } from "@kvorum/core";
+import { availableMemory, checkMemory, defaultMemory } from "../../config/memory.js";
+import { Certificates } from "../../network/tls/certificates.js";
+import { SlowRequests } from "../../observability/traffic/slow-requests.js";
+import { loadEngine, type OpenStorage } from "../../storage/open-storage.js";
+import { Signal } from "../promises.js";
+import type { RunConfig } from "../running-node.js";
+import type { Shutdown } from "./shutdown.js";
+
+/** What all later stages share. */
+export interface Startup {
+  readonly config: RunConfig;
+  readonly shutdown: Shutdown;
+  readonly log: Log;
+  /** The recent slow requests, collected from the lines that pass through `log`. */
+  readonly slowRequests: SlowRequests;
+  readonly faults: Faults;
+  readonly memory: MemoryPlan;
+  /** The memory of the machine, or the limit of the container if that is lower. */
+  readonly availableBytes: number;
+  readonly openStorage: OpenStorage;
+  /** Undefined if the node runs without TLS. */
+  readonly certificates: Certificates | undefined;
+  /** Hashes, text codecs and validators. They run in this process; `Computing` adds the worker processes. */
+  readonly primitives: Primitives;
+  /** Resolves with the first error after which the node cannot continue. */
+  readonly fatal: Signal<Error>;
+  readonly late: Late;
+}
+
+/**
+ * The parts that refer to each other in a circle: the core's `Starter` needs the network, whose events go to the starter. So
+ * an early stage reads these fields only in callbacks, and a later stage sets them.
+ */
+export class Late {
+  /** Set before any port is bound, so every callback of the network finds it. */
+  starter!: Starter;
+  /** Set once the starter has bootstrapped or joined a cluster, or has loaded its membership from the disk. */
+  node: Node | undefined;
+  /** The HTTP address that the node advertises. It is empty until that port is bound. */
+  httpAddress = "";
+}
+
+export async function prepare(config: RunConfig, plainLog: Log, shutdown: Shutdown): Promise<Startup> {
+  const slowRequests = new SlowRequests(systemClock);
+  const log = slowRequests.watching(plainLog);
+  const available = availableMemory();
+  const memory = planMemory(config.memoryBytes ?? defaultMemory(available), { orderBytes: config.orderBytes });
+  const shortage = checkMemory(memory.budgetBytes, available);
+  if (shortage !== undefined) log("warn", shortage);
+  const openStorage = await loadEngine(config.engine, memory.limits);
+  const { name, tls, tlsOptional: isOptional } = config;
+  const certificates =
+    tls === undefined ? undefined : await Certificates.load({ folder: tls, name, isOptional, clock: systemClock, log });
+  shutdown.resources.defer(() => certificates?.close());
+  return {
+    config,
+    shutdown,
+    log,
+    slowRequests,
+    faults: new Faults(log, systemClock, `${name}-${randomInt(2 ** 32).toString(36)}`),
+    memory,
+    availableBytes: available.bytes,
+    openStorage,
+    certificates,
+    primitives: { ...(await createPrimitives()), mergeText, schemas: schemaValidator },
+    fatal: new Signal<Error>(),
+    late: new Late(),
+  };
+}
