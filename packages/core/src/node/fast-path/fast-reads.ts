@@ -58,16 +58,16 @@ export interface FastReadsOptions {
  */
 const DIFFERING_MAX = 4_096;
 /**
- * A read normally asks only as many owners as its quorum needs. It asks all owners of its key if no read on this node,
- * of any key, has asked all owners for this long. So on a node with few reads, every read compares all replicas.
+ * A read normally asks only as many owners as its quorum needs, because each further one is a process that must wake
+ * up. To notice stale replicas, a read asks all owners of its key if no read on this node has done so for `usual`
+ * milliseconds. While reads are finding replicas that differ, more keys are likely to be stale, and `differing` applies.
  */
-const ASK_ALL_AFTER_MS = 10;
+const ASK_ALL_AFTER_MS = { usual: 100, differing: 10 };
 /**
- * To notice stale replicas, one read in every `ASK_ALL_AFTER_MS` asks all owners of its key, and not just a quorum. On
- * a busy node, those extra messages would cost a tenth of the throughput. So once `reads` reads have begun since the
- * last one that asked all owners, the longer interval `askAllAfterMs` applies.
+ * A node is busy if this many reads have begun since the last one that asked all owners. Its replicas then often differ
+ * just because a write is on its way, and asking all of them more often would cost a tenth of its throughput.
  */
-const BUSY = { reads: 16, askAllAfterMs: 100 };
+const BUSY_READS = 16;
 const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
 const NONE: readonly OtherOwner[] = [];
 /**
@@ -128,8 +128,9 @@ export class FastReads<O extends Order> {
    */
   #firstOf(others: readonly OtherOwner[], count: number, nowMs: number): readonly OtherOwner[] {
     if (count >= others.length) return others;
-    const isBusy = this.#readsSince++ >= BUSY.reads;
-    if (nowMs - this.#askedAllAtMs >= (isBusy ? BUSY.askAllAfterMs : ASK_ALL_AFTER_MS)) {
+    const isBusy = this.#readsSince++ >= BUSY_READS;
+    const askAllAfterMs = isBusy || this.#differing.size === 0 ? ASK_ALL_AFTER_MS.usual : ASK_ALL_AFTER_MS.differing;
+    if (nowMs - this.#askedAllAtMs >= askAllAfterMs) {
       this.#readsSince = 0;
       this.#askedAllAtMs = nowMs;
       return others;

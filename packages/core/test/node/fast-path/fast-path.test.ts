@@ -110,17 +110,38 @@ describe("a read on the fast path", () => {
     expect(sent("digests")).toBe(3);
   });
 
-  it("asks all owners after 10 ms on a quiet node, and after 100 ms on a busy one", () => {
+  it("asks all owners every 100 ms, and every 10 ms while they differ, unless the node is busy", () => {
     const { cluster, sent } = three();
-    const ownersAskedAfter = (pauseMs: number, reads: number): number => {
+    const ownersAskedAfter = (pauseMs: number, keys = ["a"]): number => {
       cluster.timeline.run(pauseMs);
       const before = sent("digests");
-      getAll(cluster, Array<string>(reads).fill("a"));
+      getAll(cluster, keys);
       return sent("digests") - before;
     };
     putAll(cluster, ["a"], "1");
-    expect([ownersAskedAfter(0, 1), ownersAskedAfter(10, 20)]).toEqual([2, 2]);
-    expect([ownersAskedAfter(10, 1), ownersAskedAfter(90, 1)]).toEqual([1, 2]);
+    cluster.put("n1", "stale", "1", { w: "all" });
+    expect([0, 10, 10, 90].map((pauseMs) => ownersAskedAfter(pauseMs))).toEqual([2, 1, 1, 2]);
+    cluster.cut("n1", "n3");
+    cluster.put("n1", "stale", "2");
+    cluster.heal("n1", "n3");
+    expect(ownersAskedAfter(100, ["stale"])).toBe(2);
+    expect([ownersAskedAfter(10), ownersAskedAfter(10, Array(20).fill("a")), ownersAskedAfter(10)]).toEqual([2, 2, 1]);
+  });
+
+  it.each(["n2", "n3"])("repairs %s at an ordinary rate of reads, whichever owner they ask first", (stale) => {
+    const { cluster } = three();
+    const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+    putAll(cluster, keys, "1");
+    cluster.cut("n1", stale);
+    for (const key of keys) cluster.put("n1", key, "2", { context: cluster.contextOf("n1", key) });
+    cluster.heal("n1", stale);
+    for (const key of keys) {
+      cluster.timeline.run(15);
+      getAll(cluster, [key]);
+    }
+    cluster.timeline.run(limits.exchangePauseMs + 50);
+    const missed = keys.filter((key) => cluster.values(stale, key, { local: true })?.[0] !== "2");
+    expect(missed.length).toBeLessThanOrEqual(100 / 15);
   });
 
   it.each([
