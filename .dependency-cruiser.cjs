@@ -1,4 +1,4 @@
-/** Who may import whom (ARCHITECTURE.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
+/** Who may import whom (each package's INTERNALS.md). Types count as imports. `test/structure.test.ts` shows that each rule can fail. */
 const rooms = "access|ring|replication|quorum|versions|gossip|merkle|ordering";
 /** The one place where ports get their adapters. */
 const composition = "^packages/server/src/runtime/(run-node\\.ts$|stages/)";

@@ -193,6 +193,14 @@ function* linkProblems() {
   }
 }
 
+/** The pages that walk through the source name its files by the end of their path, without `src/`. */
+function* walkProblems() {
+  const sources = [...filesIn("packages", /\.tsx?$/)].flatMap((path) => [path, path.replace("/src/", "/")]);
+  for (const page of ["ARCHITECTURE.md", ...filesIn("packages", /^INTERNALS\.md$/)])
+    for (const [, name] of textOf(page).matchAll(/`([\w/-]+\.tsx?)`/g))
+      if (!sources.some((path) => `/${path}`.endsWith(`/${name}`))) yield `${page} names ${name}, which does not exist`;
+}
+
 /** Each attack in the pages on security names a test, by its file and a part of its title. */
 function* securityProblems() {
   for (const page of ["SECURITY.md", ATTACKS]) {
@@ -240,6 +248,7 @@ export function documentProblems() {
     referenceProblems,
     tableProblems,
     linkProblems,
+    walkProblems,
     historyProblems,
   ];
   return checks.flatMap((find) => [...find()]);

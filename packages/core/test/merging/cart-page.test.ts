@@ -1,4 +1,4 @@
-/** Runs the example of design/merge-walkthrough.md, and checks that the page shows exactly what happens. */
+/** Runs the example of packages/core/merge-walkthrough.md, and checks that the page shows exactly what happens. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { decodeRecord } from "../../src/merging/record/codec.js";
@@ -11,7 +11,7 @@ import type { Sibling } from "../../src/versions/sibling.js";
 import { meet, sites, type Site } from "./sites.js";
 import { hashing, textOf } from "./support.js";
 
-const PAGE = readFileSync(new URL("../../../../design/merge-walkthrough.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../merge-walkthrough.md", import.meta.url), "utf8");
 const SOURCES = new URL("../../src/merging/", import.meta.url);
 
 /** Prints versions as the page does, with a short name for each dot. */
