@@ -112,6 +112,23 @@ it("a reader sees all of the code, searches, follows a link into the source, and
   expect(mistakes).toEqual([]);
 });
 
+it("a reader who chooses Python in one example sees it in all, also on the next page", async () => {
+  const { page, mistakes } = await openHome();
+  const shown = (language: string) => page.locator(`.vp-code-group .language-${language}:visible`).count();
+  await page.getByRole("main").getByRole("link", { name: "Getting started" }).first().click();
+  await page.getByRole("heading", { name: "Getting started" }).waitFor();
+  expect(await shown("python")).toBe(0);
+  await page.locator(".vp-code-group label", { hasText: "Python" }).first().click();
+  expect(await shown("python")).toBeGreaterThan(1);
+  expect(await shown("ts")).toBe(0);
+
+  await page.getByRole("main").getByRole("link", { name: "Documents", exact: true }).first().click();
+  await page.getByRole("heading", { name: "Declare a model" }).waitFor();
+  expect(await shown("python")).toBeGreaterThan(1);
+  expect(await shown("ts")).toBe(0);
+  expect(mistakes).toEqual([]);
+});
+
 it("the search finds the right page among its first three results, for the terms that users know", async () => {
   const { page, mistakes } = await openHome();
   await page.getByRole("button", { name: "Search" }).click();

@@ -24,6 +24,23 @@ function keepBraces(md: MarkdownRenderer): void {
   });
 }
 
+/** A block of Python directly after one of TypeScript or JavaScript does the same, so the two become tabs. */
+function pairAsTabs(md: MarkdownRenderer): void {
+  md.core.ruler.push("tabs", (state) => {
+    const { tokens } = state;
+    for (let at = tokens.length - 2; at >= 0; at--) {
+      const [first, second] = tokens.slice(at, at + 2);
+      if (first?.type !== "fence" || !["ts", "js"].includes(first.info)) continue;
+      if (second?.type !== "fence" || second.info !== "python") continue;
+      first.info += first.info === "ts" ? " [TypeScript]" : " [JavaScript]";
+      second.info += " [Python]";
+      const open = new state.Token("container_code-group_open", "div", 1);
+      const close = new state.Token("container_code-group_close", "div", -1);
+      tokens.splice(at, 2, open, first, second, close);
+    }
+  });
+}
+
 export const markdown: MarkdownOptions = {
   anchor: { slugify: slug },
   // It takes braces at the end of a line for attributes, and hides them.
@@ -31,5 +48,5 @@ export const markdown: MarkdownOptions = {
   languageAlias: { cjs: "js" },
   // The dumps of bytes in design/formats have no colours.
   languages: [{ name: "hex", scopeName: "text.hex", patterns: [], repository: { $self: {}, $base: {} } }],
-  config: (md) => void md.use(linkToAddresses).use(keepBraces),
+  config: (md) => void md.use(linkToAddresses).use(keepBraces).use(pairAsTabs),
 };

@@ -1,4 +1,6 @@
 /** VitePress's own theme, with the system's fonts and the console's colours. */
+import theme from "vitepress/theme-without-fonts";
 import "./style.css";
+import { useLinkedTabs } from "./tabs.js";
 
-export { default } from "vitepress/theme-without-fonts";
+export default { extends: theme, setup: useLinkedTabs };
