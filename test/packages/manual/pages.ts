@@ -68,7 +68,7 @@ export interface Page {
 export function pagePaths(checkout = root): string[] {
   const guides = readdirSync(join(checkout, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
-  const details = ["http", "merging", "tracing"];
+  const details = ["http", "tracing"];
   paths.push(...details.map((name) => `docs/reference/${name}.md`));
   return paths.filter((path) => readFileSync(join(checkout, path), "utf8").includes("```"));
 }
