@@ -121,7 +121,7 @@ async def send_load(request: Request, load: dict[str, Any]) -> list[dict[str, An
 
 
 async def main() -> None:
-    setup = json.loads(input())
+    setup = json.loads(await asyncio.to_thread(sys.stdin.readline))
     async with kvorum.aio.connect(setup["urls"]) as kv:
         requests = requests_of(kv, setup)
         while line := await asyncio.to_thread(sys.stdin.readline):
