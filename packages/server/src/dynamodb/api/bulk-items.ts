@@ -25,7 +25,7 @@ const RIGHTS = { Scan: ["read", "list"], PutItem: ["write"] } as const;
 export class BulkItems {
   readonly #table: Table;
 
-  /** @throws DynamoError if there is no such table, or the caller lacks the operation's rights on it */
+  /** @throws DynamoError if there is no such table, or the caller lacks the operation's permissions on it */
   constructor(
     readonly served: Served,
     readonly exchange: HttpExchange & { readonly caller: Caller },
@@ -37,14 +37,15 @@ export class BulkItems {
 
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
     const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
-    // One owner may lack acknowledged items, and the export would look complete all the same.
+    // The scan needs a quorum. A single owner may lack acknowledged items, and the export would still look complete.
     const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
     return (await withPauses(parsingBody(page as Uint8Array))) as ScanPage;
   }
 
   put(Item: unknown): Promise<unknown> {
     const context = this.#contextOf("PutItem");
-    // A client that has hung up may have sent newer items since, which this one must not replace.
+    // The write is dropped if its client has disconnected. That client may have sent a newer item since, which this one
+    // must not replace.
     const obstacle = context.obstacle?.();
     if (obstacle !== undefined) return Promise.reject(new NodeFailure(obstacle));
     return perform(putItem, { TableName: this.#table.name, Item }, context);
@@ -54,7 +55,7 @@ export class BulkItems {
     if (typeof item !== "object" || item === null) return undefined;
     const schema = this.#table.key;
     try {
-      // Only the key is read here, because `put` reads the whole item.
+      // Only the key is validated here. `put` validates the whole item later.
       const key = readItem(keyOf(schema, item as Item));
       checkKeyIn(schema, key);
       return JSON.stringify(namesOfKey(schema, key));
@@ -64,7 +65,10 @@ export class BulkItems {
     }
   }
 
-  /** Each write needs a context of its own, which names it. */
+  /**
+   * Creates a new context for each call. A write's operation ID is derived from its context, so two writes that shared
+   * one would count as retries of each other.
+   */
   #contextOf(operation: string): Context {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };
     return contextOf(this.served, this.exchange, sender, { operation, body: NO_BODY });

@@ -8,7 +8,10 @@ import type { Sender } from "./callers.js";
 import type { Context, Served } from "./operation.js";
 import { attemptIn, hasFixedId, invocationIdIn } from "./sdk-marks.js";
 
-/** A request is held for so many timeouts of the node: a member that hangs takes one, and must be noticed. */
+/**
+ * A request's deadline, as a multiple of the node's timeout for one call. Noticing that a member hangs takes one whole
+ * timeout, and there must be time left for retries after that.
+ */
 const TIMEOUTS_HELD = 4;
 const REVOKED = fail("unauthorized", "the token has been revoked or has expired while the request was held").failure;
 const UNAWAITED = fail("stopping", "the client waits for no answer any more").failure;
@@ -32,7 +35,8 @@ export function contextOf(
     hangup: kind === "read" ? exchange.connection.hangup : undefined,
   });
 
-  // The body of a client that is gone counts towards no budget, and its write would come long after it has given up.
+  // A request is not retried once its token is invalid or its client is gone. The body of a disconnected client no
+  // longer counts against any memory budget, and its write would take effect long after the client has given up.
   const obstacle = (): Failure | undefined => {
     if (!caller.isValid) return REVOKED;
     return socket.destroyed || !exchange.open ? UNAWAITED : undefined;
@@ -64,7 +68,7 @@ export function contextOf(
     return found;
   };
 
-  // One literal without spreads: every request builds it.
+  // The context is one literal without spreads, which are slower, because every request builds it.
   // prettier-ignore
   const context: Context = {
     node, primitives, clock, log, catalog, registry, sizes, account, region, caller, accessKeyId, operation, body,

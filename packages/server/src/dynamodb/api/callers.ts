@@ -12,8 +12,9 @@ export interface Sender {
 }
 
 /**
- * Checks the headers, so that a stranger's body is not read. Returns the step that checks the body, and only that
- * gives the sender. Both throw DynamoError.
+ * Authenticates a request in two steps. This call checks the headers, so that the body of an unknown sender is never
+ * read. The returned function checks the signature over the body, and only then gives the sender. Both throw
+ * DynamoError.
  */
 export function authenticate(
   access: AccessControl,

@@ -36,7 +36,7 @@ const CORS: CorsRules = {
   answerHeaders: "Date, X-Amz-Crc32, X-Amzn-RequestId",
 };
 
-/** By the value of `X-Amz-Target`. */
+/** The operations, by the value of the header `X-Amz-Target`. */
 const targets = new Map<unknown, Target>(
   Object.entries({ DynamoDB_20120810: operations, DynamoDBStreams_20120810: streamOperations }).flatMap(([api, all]) =>
     Object.entries(all).map(([name, run]) => {
@@ -46,7 +46,7 @@ const targets = new Map<unknown, Target>(
   ),
 );
 
-/** `chosen`: the account that the operator has set, if any. */
+/** Completes what all requests share. `chosen` is the AWS account ID that the operator has set, if any. */
 export function servedOf(
   options: Omit<Served, "account" | "accounts" | "sizes">,
   clock: Clock,
@@ -68,7 +68,8 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   const isProbe = method === "GET" || method === "HEAD";
   const operation = isProbe ? undefined : (target?.name ?? "other");
   begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
-    // The signature of an operation covers `Host` and is checked below, so a program may use any name of this node.
+    // The checks against foreign web pages are skipped for a program's signed request, so that it may use any host name
+    // for this node. That is safe because its signature covers `Host`, and is verified below.
     const isChecked = target !== undefined && served.access.isRequired && isSignedByProgram(request);
     if (!isChecked && !exchange.admitsPage("", CORS)) return;
     exchange.refuseIfStopping();
@@ -76,13 +77,14 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
       return refuseWrongPort(exchange, "this is DynamoDB's API; Kvorum's HTTP API is on the port of --http (7400)");
     if (isProbe) return answerProbe(served, exchange);
     if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
-    // The member may have missed that the access key was created or revoked (I445).
+    // The request waits until this member has caught up with the others, because it may have missed that the access key
+    // was created or revoked (I445).
     if (served.node.isCaughtUp()) take(served, exchange, target);
     else served.node.whenCaughtUp(() => exchange.run(() => take(served, exchange, target)));
   });
 }
 
-/** Browsers send `Origin` with every POST. */
+/** Whether a request is signed and does not come from a browser. Browsers send `Origin` with every POST. */
 function isSignedByProgram({ headers }: IncomingMessage): boolean {
   return headers.authorization !== undefined && (headers.origin ?? headers["sec-fetch-site"]) === undefined;
 }
@@ -118,7 +120,7 @@ function carryOut(served: Served, exchange: Exchange, target: Target, senderOf: 
   });
 }
 
-/** Load balancers ask this way, as they do at Amazon. */
+/** Responds to a GET or HEAD as a health check. Load balancers probe Amazon's endpoint in this way too. */
 function answerProbe({ node }: Served, exchange: Exchange): void {
   if (!node.ready() || exchange.api.connections.isLeaving)
     throw new Refusal("stopping", "this node takes no requests now; ask another one");
@@ -130,7 +132,10 @@ function unknown(target: string): DynamoError {
   return new DynamoError("UnknownOperationException", message);
 }
 
-/** Each piece counts towards the connection's memory at once: many small bodies may be growing at the same time (I100). */
+/**
+ * Inflates a gzip body. Each inflated chunk is charged to the connection's memory at once, because many small
+ * compressed bodies may be growing at the same time (I100).
+ */
 async function unpacked(exchange: Exchange, encoding: string, body: Uint8Array): Promise<Uint8Array> {
   if (encoding !== "gzip") throw unreadable(`The Content-Encoding ${echo(encoding)} is not supported`);
   const pieces: Buffer[] = [];

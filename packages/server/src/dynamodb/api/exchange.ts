@@ -1,4 +1,4 @@
-/** One request of DynamoDB's API and its answer, in Amazon's JSON protocol. */
+/** One request of DynamoDB's API and its response, in Amazon's JSON protocol. */
 import { crc32, gzip } from "node:zlib";
 import type { Failure } from "@kvorum/core";
 import { DynamoError, type ErrorType } from "../model/errors.js";
@@ -8,7 +8,10 @@ import { NodeFailure } from "../../base/node-failure.js";
 
 type Problem = HttpProblem | Failure;
 
-/** SDKs repeat a request after a status of 500 or 503, and after `ThrottlingException`. All other failures get a 500. */
+/**
+ * Amazon's error type for each of Kvorum's error codes; all other codes become `InternalServerError` (500). The choice
+ * decides whether SDKs retry, which they do after a status of 500 or 503, and after `ThrottlingException`.
+ */
 const ERROR_TYPES: Partial<Record<Problem["code"], ErrorType>> = {
   "bad-parameter": "ValidationException",
   "too-large": "ValidationException",
@@ -25,12 +28,12 @@ const ERROR_TYPES: Partial<Record<Problem["code"], ErrorType>> = {
   stopping: "ServiceUnavailable",
 };
 
-/** Compressing a smaller answer takes longer than sending it within a data centre. */
+/** Smaller responses are not compressed, because that would take longer than sending them within a data centre. */
 const GZIP_FROM_BYTES = 64 * 1024;
 const ACCEPTS_GZIP = /(?:^|,)\s*gzip\s*(?:$|,|;\s*q=(?!0(?:\.0*)?\s*(?:$|,)))/i;
 
 export class Exchange extends HttpExchange {
-  /** Answers with an operation's members, or with its finished JSON. */
+  /** Sends an operation's result, which is an object or its finished JSON. */
   succeed(answer: object | Uint8Array): void {
     const body = answer instanceof Uint8Array ? answer : Buffer.from(JSON.stringify(answer));
     if (body.length < GZIP_FROM_BYTES || !ACCEPTS_GZIP.test(this.request.headers["accept-encoding"] ?? ""))
@@ -43,7 +46,10 @@ export class Exchange extends HttpExchange {
     });
   }
 
-  /** In the metrics the request has the same result as at the other APIs, so the same alerts apply. */
+  /**
+   * Sends an error. The metrics count it under Kvorum's error code, as in the other APIs, so that the same alerts
+   * apply.
+   */
   fail(problem: Problem): void {
     this.#send(answerTo(problem), problem.code);
   }
@@ -65,7 +71,7 @@ export class Exchange extends HttpExchange {
   }
 }
 
-/** The answer to what the HTTP server refuses. */
+/** Amazon's form of an error, also of one that the HTTP server itself reports. */
 export function answerTo(problem: Problem): Answer {
   const answer = errorAnswer(errorOf(problem));
   return problem.code === "too-large" ? { ...answer, status: 413 } : answer;
@@ -74,7 +80,8 @@ export function answerTo(problem: Problem): Answer {
 function errorOf(problem: Problem): DynamoError {
   const { code, detail, effect } = problem;
   const error = new DynamoError(ERROR_TYPES[code] ?? "InternalServerError", detail);
-  // An error that SDKs do not retry says that nothing was written, so it must not stand for a write that may have been.
+  // An error that SDKs do not retry tells the application that nothing was written. So if the write may have taken
+  // effect, the error becomes one that they retry.
   const isRetried = error.status >= 500 || error.type === "ThrottlingException";
   return isRetried || effect === "none" ? error : new DynamoError("ServiceUnavailable", detail);
 }

@@ -1,4 +1,4 @@
-/** An operation of DynamoDB's API, and what it knows of its request beside the members. */
+/** The type of an operation of DynamoDB's API, and the context that it gets along with its request's JSON. */
 import type {
   AccessControl,
   Caller,
@@ -23,14 +23,15 @@ import type { TableSizes } from "../catalog/sizes.js";
 import type { Registry } from "../catalog/registry.js";
 
 /**
- * Gets the request's JSON, unchecked. Returns the answer's members, or its finished JSON as bytes.
- * @throws DynamoError, or NodeFailure, which the API translates
+ * Gets the request's JSON, not yet validated. Returns the response as an object, or its finished JSON as bytes. @throws
+ * DynamoError, or NodeFailure, which the API translates
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
 /**
- * An operation looks up its table before it calls the node. A member that has just started or was paused may still know
- * a table that was replaced, and would acknowledge writes to it. So the lookup waits until it has caught up (I445).
+ * Runs an operation, once this member has caught up with the others. A member that has just started or was paused may
+ * still know a table that was replaced, and would acknowledge writes to it (I445). After an `UnconfirmedRefusal`, it
+ * asks a majority and runs the operation once more.
  */
 export async function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
   const { node } = context;
@@ -44,20 +45,29 @@ export async function perform(operation: Operation, request: unknown, context: C
   }
 }
 
-/** Afterwards the catalog has each change that was acknowledged before the request. @throws NodeFailure, which SDKs retry */
+/**
+ * Catches up with a majority of the members, so that the catalog has every change that was acknowledged before this
+ * request. @throws NodeFailure, which SDKs retry
+ */
 export async function confirm(context: Context): Promise<void> {
   await asked((reply) => context.node.confirm(context.options().timeoutMs, reply));
   context.isConfirmed = true;
 }
 
-/** For an operation whose answer also tells what does not exist, such as a list. */
+/**
+ * Makes an operation catch up with a majority first. This is for one whose response also implies what does not exist,
+ * such as a list of tables.
+ */
 export function confirmed(operation: Operation): Operation {
   return (request, context) => confirm(context).then(() => operation(request, context));
 }
 
 /** What all requests share. */
 export interface Served extends Pick<Home, "account"> {
-  /** Those that an ARN may name. The cluster's own stays valid beside a chosen one, because readers of streams have stored it. */
+  /**
+   * The account IDs that an ARN may name. The cluster's own ID stays valid after the operator has chosen another,
+   * because readers of streams have stored ARNs with it.
+   */
   readonly accounts: readonly string[];
   readonly provided: readonly Provision[];
   readonly node: Node;
@@ -71,39 +81,57 @@ export interface Served extends Pick<Home, "account"> {
 export interface Context extends Home, Omit<Served, "access"> {
   readonly clock: Clock;
   readonly log: Log;
-  /** Is told of each item that a client reads or writes alone. */
+  /** The statistics of hot keys, which are told of each read or write of a single item. */
   readonly hotKeys?: Pick<HotKeys, "saw"> | undefined;
   readonly caller: Caller;
   readonly requester?: Requester | undefined;
   /** The name and port by which the client has addressed this node. */
   readonly host: string;
-  /** Its name, such as `PutItem`. */
+  /** The operation's name, such as `PutItem`. */
   readonly operation: string;
   readonly accessKeyId: string;
-  /** What an SDK sends with each attempt of one call. Old SDKs send none. */
+  /** The ID that an SDK sends with every attempt of one call. Old SDKs send none. */
   readonly invocationId: string | undefined;
-  /** Whether all calls of its sender have that id. */
+  /**
+   * Whether the sender uses the same invocation ID for all its calls, as tests with a fixed UUID generator do
+   * (sdk-marks.ts).
+   */
   readonly hasFixedId?: boolean;
-  /** Where `invocationOf` keeps its result. */
+  /** The cached result of `invocationOf`. */
   invocation?: bigint | undefined;
-  /** From 1. The first attempt may arrive twice, or after the second. */
+  /** The attempt's number according to the SDK, from 1. Even a first attempt may arrive twice, or after the second. */
   readonly attempt: number | undefined;
   /** The request's JSON as it arrived, without compression. */
   readonly body: Uint8Array;
-  /** Until when the request may be held, on the monotonic clock. That is several timeouts of the node; a page that advances gets more. */
+  /**
+   * Until when the request's calls may be retried, on the monotonic clock. It starts at several of the node's timeouts,
+   * and moves later while the reading of a page makes progress.
+   */
   deadlineAtMs: number;
-  /** Set by {@link confirm}. */
+  /** Whether this request has caught up with a majority of the members (see {@link confirm}). */
   isConfirmed?: boolean;
-  /** Whether a page of an available table fails without a quorum. Otherwise one owner is enough for it. */
+  /** Whether reading a page of an eventually consistent table needs a quorum. By default one owner is enough. */
   readonly needsQuorum?: boolean;
-  /** Why the request must not be tried again, although it has time left. */
+  /**
+   * Returns the reason, if there is one, why the request must not be retried although it has time left: its client is
+   * gone, or its token is no longer valid.
+   */
   readonly obstacle?: () => Failure | undefined;
-  /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */
+  /**
+   * The options for one call of the node, with the node's timeout or the time that is left, whichever is less. A read
+   * is also cancelled when its client disconnects.
+   */
   options(kind?: "read" | "write"): RequestOptions;
-  /** The memory for a request that reads many items. It calls this once at most. */
+  /** Sets up the memory accounting for a request that reads many items. A request calls this at most once. */
   reading(plan: ReadPlan): RequestReads;
-  /** The name in a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a right on that table */
+  /**
+   * Returns the table's name from a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a
+   * permission on that table
+   */
   allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
-  /** The table, from memory. @throws DynamoError as {@link allowed}, and if there is no such table */
+  /**
+   * The table's definition, from this node's catalog. @throws DynamoError like {@link allowed}, and if there is no such
+   * table
+   */
   table(nameOrArn: string, needs: Right | readonly Right[]): Table;
 }

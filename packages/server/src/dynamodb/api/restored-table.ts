@@ -21,13 +21,13 @@ import { change, deleteTable, refuseFurtherTable } from "./operations/tables.js"
 
 interface ItemVersion {
   readonly item: unknown;
-  /** In base64 (design/formats/history.md). */
+  /** The version's merge history, in base64 (design/formats/history.md). */
   readonly history?: string | undefined;
 }
 
 const NO_BODY = new Uint8Array();
 
-/** Each method throws a DynamoError if the caller lacks its rights on the table. */
+/** Each method throws a DynamoError if the caller lacks its permissions on the table. */
 export class RestoredTable {
   constructor(
     readonly served: Served,
@@ -63,7 +63,10 @@ export class RestoredTable {
     return this.#perform("DeleteItem", (context) => deleteItem({ TableName: this.name, Key }, context));
   }
 
-  /** Several versions become siblings in an available table. With `ifAbsent`, an item that is there stays. */
+  /**
+   * Stores an item. Several versions become siblings, which only an eventually consistent table allows. With
+   * `ifAbsent`, an existing item is left as it is.
+   */
   put(versions: readonly ItemVersion[], ifAbsent: boolean): Promise<object> {
     return this.#perform("PutItem", async (context) => {
       const table = context.table(this.name, "write");
@@ -76,18 +79,25 @@ export class RestoredTable {
     });
   }
 
-  /** Each write needs a context of its own, which names it. */
+  /**
+   * Runs `work` in a new context. A write's operation ID is derived from its context, so two writes that shared one
+   * would count as retries of each other.
+   */
   async #perform(operation: string, work: (context: Context) => Promise<object>): Promise<object> {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };
     const context = contextOf(this.served, this.exchange, sender, { operation, body: NO_BODY });
-    // A client that has hung up may have sent newer writes since, which this one must not replace.
+    // The write is dropped if its client has disconnected. That client may have sent newer writes since, which this one
+    // must not replace.
     const obstacle = context.obstacle?.();
     if (obstacle !== undefined) throw new NodeFailure(obstacle);
     return await perform(() => work(context), undefined, context);
   }
 }
 
-/** An item may be older than an index whose key it does not fit. PutItem would refuse it, so the indexes are left out of the check. */
+/**
+ * Plans the put of a restored item without checking it against the indexes. The item may be older than an index whose
+ * key type it does not fit, and PutItem would reject it.
+ */
 function plannedPut(table: Table, item: unknown, ifAbsent: boolean): PlannedWrite {
   const operands = table.key.hash.map(({ name }) => ({ path: [name] as const }));
   const condition = ifAbsent ? ({ op: "attribute_not_exists", operands } as const) : undefined;

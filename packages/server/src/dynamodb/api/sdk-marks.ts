@@ -4,7 +4,10 @@ import type { IncomingHttpHeaders } from "node:http";
 const ATTEMPT = /attempt=(\d{1,6})/;
 const RETRIES = /^(\d{1,6})\//;
 const RANDOM_UUID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
-/** As in `00000000-0000-4000-8000-000000000001`. Fewer than one random UUID in a billion has it. */
+/**
+ * Matches ten equal digits in a row, as in the made-up ID `00000000-0000-4000-8000-000000000001`. Fewer than one random
+ * UUID in a billion has such a run.
+ */
 const LONG_RUN = /-(.)\1{9}/;
 const NEVER_RESENDS = /\bmd\/nodejs|\bBotocore\//;
 
@@ -12,12 +15,12 @@ export function invocationIdIn(headers: IncomingHttpHeaders): string | undefined
   return ((headers["amz-sdk-invocation-id"] ?? headers["aws-sdk-invocation-id"]) as string | undefined) || undefined;
 }
 
-/** From 1. Undefined if the request does not tell. */
+/** The attempt's number, from 1. Undefined if the headers do not tell. */
 export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
   const retries = RETRIES.exec(String(headers["amz-sdk-retry"] ?? headers["aws-sdk-retry"]))?.[1];
   if (retries !== undefined) return Number(retries) + 1;
   const attempt = ATTEMPT.exec(String(headers["amz-sdk-request"]))?.[1];
-  // Some releases for Ruby count from 0, so their first retry says 1.
+  // Some releases of the SDK for Ruby count from 0, so their `attempt=1` may be a retry.
   if (attempt === undefined || (attempt === "1" && headers["user-agent"]?.includes("aws-sdk-ruby"))) return undefined;
   return Math.max(1, Number(attempt));
 }

@@ -7,7 +7,7 @@ import { DynamoError, echo } from "../model/errors.js";
 export interface Signature {
   readonly accessKeyId: string;
   readonly region: string;
-  /** `date/region/service/aws4_request` */
+  /** The credential scope: `date/region/service/aws4_request`. */
   readonly scope: string;
   readonly signedHeaders: string;
   readonly hex: string;
@@ -17,7 +17,10 @@ export type SignedRequest = Pick<IncomingMessage, "method" | "url" | "headersDis
 
 const ALGORITHM = "AWS4-HMAC-SHA256";
 const CLOCK_WINDOW_MS = 15 * 60_000;
-/** Without them, a request could be sent to another cluster, or as another operation. */
+/**
+ * The headers that a signature must cover. Otherwise a signed request could be replayed to another cluster, or as
+ * another operation.
+ */
 const MUST_SIGN = ["host", "x-amz-target"];
 const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 const SIGNER = /Credential=([^/]*)\/\d*\/([\w-]{1,64})\//;
@@ -25,13 +28,15 @@ const SIGNER = /Credential=([^/]*)\/\d*\/([\w-]{1,64})\//;
 const incomplete = (message: string): DynamoError => new DynamoError("IncompleteSignatureException", message);
 const wrong = (message: string): DynamoError => new DynamoError("InvalidSignatureException", message);
 
-/** Who claims to have signed, for a cluster that checks nothing. */
+/**
+ * The access key and region that a request claims, unverified. This is for a cluster that requires no authentication.
+ */
 export function signerOf(authorization = ""): Pick<Signature, "accessKeyId" | "region"> {
   const [, accessKeyId = "", region = "us-east-1"] = SIGNER.exec(authorization) ?? [];
   return { accessKeyId, region };
 }
 
-/** @throws DynamoError */
+/** Parses the `Authorization` header. @throws DynamoError if it is missing or incomplete */
 export function readSignature(authorization: string | undefined): Signature {
   if (authorization?.startsWith(`${ALGORITHM} `) !== true)
     throw new DynamoError("MissingAuthenticationTokenException", "Request is missing Authentication Token");
@@ -47,7 +52,10 @@ export function readSignature(authorization: string | undefined): Signature {
   return { accessKeyId, region: signerOf(authorization).region, scope: scope.join("/"), signedHeaders, hex };
 }
 
-/** What can be checked before the body is read. Returns the time of the signature, as it is signed. @throws DynamoError */
+/**
+ * Checks what needs no body: the signature's time, its scope and its list of headers. Returns the time in the format in
+ * which it is signed. @throws DynamoError
+ */
 export function checkScope({ scope, signedHeaders }: Signature, request: SignedRequest, nowMs: number): string {
   const { "x-amz-date": [own] = [], date: [date] = [] } = request.headersDistinct;
   if (own === undefined && date === undefined)
@@ -77,7 +85,10 @@ export function checkScope({ scope, signedHeaders }: Signature, request: SignedR
   return time;
 }
 
-/** The body is hashed here: `x-amz-content-sha256` says only what the sender claims. @throws DynamoError */
+/**
+ * Verifies the signature. The body's hash is computed here, because `x-amz-content-sha256` is only what the sender
+ * claims. @throws DynamoError
+ */
 export function checkSignature(
   signature: Signature,
   request: SignedRequest,
@@ -94,7 +105,7 @@ export function checkSignature(
     signedHeaders,
     sha256(signed.body),
   ];
-  // Node reads the bytes of headers as Latin-1.
+  // Node.js decodes headers as Latin-1, so encoding them that way gives back the bytes that were signed.
   const text = [ALGORITHM, signed.time, scope, sha256(Buffer.from(canonical.join("\n"), "latin1"))].join("\n");
   const expected = hmac(signingKey(signed.secret, scope), text).toString("hex");
   if (!isSameSecret(Buffer.from(expected), Buffer.from(signature.hex)))

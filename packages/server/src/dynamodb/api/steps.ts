@@ -7,15 +7,19 @@ interface Stepping {
   readonly primitives: Primitives;
 }
 
-/** Small items share a step, so that they don't each wait for the steps of a large request. */
+/**
+ * How long one step goes on with further items before it pauses. Without this, each small item would wait its turn
+ * behind the steps of large requests.
+ */
 const SHARED_MS = 2;
 
 export async function inStep<T>({ primitives }: Stepping, step: () => T | Promise<T>): Promise<T> {
-  // A node without workers runs in virtual time, which the real clock must not influence.
+  // A node without worker processes does not pause. It runs in virtual time, as in the simulator, which the real clock
+  // must not influence.
   return primitives.offload === undefined ? step() : paced(step);
 }
 
-/** As `parts.some(test)`. */
+/** Like `parts.some(test)`, but with pauses for other requests. */
 export async function someInSteps<T>(
   context: Stepping,
   parts: readonly T[],
@@ -34,7 +38,7 @@ export async function someInSteps<T>(
   }
 }
 
-/** As `parts.map(make)`. */
+/** Like `parts.map(make)`, but with pauses for other requests. */
 export async function mapInSteps<T, Made>(
   context: Stepping,
   parts: readonly T[],
@@ -47,7 +51,9 @@ export async function mapInSteps<T, Made>(
 
 export const isLarge = ({ body }: { readonly body: Uint8Array }): boolean => body.length > JSON_PIECE_BYTES;
 
-/** Between the stages of a large request about one item. */
+/**
+ * Lets other requests run for one turn of the event loop. A large request for one item calls this between its stages.
+ */
 export async function pause({ primitives }: Stepping): Promise<void> {
   if (primitives.offload !== undefined) await nextTurn();
 }

@@ -1,6 +1,6 @@
 /**
- * The tables that this node knows, in memory. Each definition is a setting of its table's bucket, so it reaches every
- * member as a fact, and is there again after a restart without a quorum (I445).
+ * The tables that this node knows, in memory. Each definition is a setting of its table's bucket. So it spreads to
+ * every member by gossip, and a member that restarts has it on its disk, without needing a quorum (I445).
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Log, TableBuckets } from "@kvorum/core";
@@ -9,16 +9,21 @@ import type { Table } from "../model/table.js";
 /** `before` is undefined for a new table, and `now` for one that was deleted. */
 export type TableWatcher = (now: Table | undefined, before: Table | undefined) => void;
 
-/** Far more than a fact of 4 KiB holds of real names. */
+/**
+ * The limit for an inflated definition. It is far more than any real definition that compresses into a fact of 4 KiB.
+ */
 const DEFINITION_BYTES_MAX = 256 * 1024;
 
 export class Catalog {
   readonly #byBucket = new Map<string, Table>();
-  /** The newest first. There are several only until this node has heard of a deletion. */
+  /**
+   * The tables of each name, newest first. A name has several only while this node has not yet heard that the older
+   * ones were deleted.
+   */
   readonly #byName = new Map<string, readonly Table[]>();
   readonly #watchers = new Set<TableWatcher>();
 
-  /** Call this as soon as the node is composed. */
+  /** Keeps the catalog up to date with the node's bucket settings. Call this as soon as the node is composed. */
   follow(buckets: Pick<TableBuckets, "follow">, log: Log): void {
     buckets.follow((bucket, definition) => {
       const table = definition === undefined ? undefined : decodeTable(definition);
@@ -36,7 +41,7 @@ export class Catalog {
     return this.#byName.get(name)?.[0];
   }
 
-  /** {@link find}, with earlier tables of that name whose deletion this node has not heard of. */
+  /** Like {@link find}, but also returns earlier tables of that name whose deletion this node has not heard of. */
   allNamed(name: string): readonly Table[] {
     return this.#byName.get(name) ?? [];
   }
@@ -45,12 +50,15 @@ export class Catalog {
     return this.#byBucket.get(bucket);
   }
 
-  /** Sorted by name. */
+  /** All tables, sorted by name. */
   all(): Table[] {
     return [...this.#byName.keys()].sort().map((name) => this.find(name) as Table);
   }
 
-  /** Tells of each change from now on, before the member that made it is answered. Returns the function that ends this. */
+  /**
+   * Calls `watcher` for each change from now on, before this node confirms that change to the member that made it.
+   * Returns the function that stops this.
+   */
   watch(watcher: TableWatcher): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);
@@ -70,7 +78,10 @@ export class Catalog {
   }
 }
 
-/** Compressed, because a fact has room for 4 KiB, and the JSON of twenty indexes is longer. */
+/**
+ * Encodes a definition for its bucket's settings. It is compressed, because a fact has room for only 4 KiB, and the
+ * JSON of twenty indexes is longer.
+ */
 export function encodeTable(table: Table): string {
   return deflateRawSync(JSON.stringify(table), { level: 9 }).toString("base64");
 }

@@ -12,13 +12,16 @@ export interface Named {
 export interface CatalogEntry extends Named {
   /** The last table of this name that was deleted, with the revision of its deletion. */
   readonly dropped: Table | undefined;
-  /** The id of the cluster that has written it. A restored cluster has another one. */
+  /**
+   * The ID of the cluster that wrote this entry. A cluster that was restored from a backup has another ID, and so can
+   * tell that the entry was restored.
+   */
   readonly cluster?: string;
 }
 
-/** What all attempts of a change are told. */
+/** The outcome of a change. It is stored, so that every attempt of the change gets the same one. */
 export interface Answer {
-  /** As the change has left it, or the one that it has deleted. */
+  /** The table after the change, or the one that the change has deleted. */
   readonly table?: Table | undefined;
   readonly deletedIndexes?: readonly GlobalIndex[] | undefined;
   readonly refusal?: { readonly type: ErrorType; readonly message: string };
@@ -26,14 +29,18 @@ export interface Answer {
 
 type Write = Parameters<typeof WRITE_MARKED.apply>[1];
 
-/** Without a value, the entry stays. With an empty answer, the caller only asks for that of an earlier attempt. */
+/**
+ * The argument of {@link CHANGE_TABLE}. Without a value, the entry stays as it is. With an empty `answer`, the caller
+ * only asks for the outcome of an earlier attempt.
+ */
 export interface TableChange extends Write {
   readonly answer: Uint8Array;
 }
 
 /**
- * The calling member computes the entry, because only it can tell whether the result can be published. If another change
- * has come first, this one leaves no receipt, so it can be computed again under its name (I447).
+ * Replaces a table's entry by compare-and-set. The calling member computes the new entry, because only it can tell
+ * whether the result can be published. If another change has come first, this one leaves no deduplication record, so it
+ * can be computed again and sent with the same operation ID (I447).
  */
 export const CHANGE_TABLE: RegisterFunction<TableChange> = {
   name: "change-table",
@@ -49,7 +56,10 @@ export const CHANGE_TABLE: RegisterFunction<TableChange> = {
   read: (reader) => ({ ...WRITE_MARKED.read(reader), answer: reader.blob() }),
 };
 
-/** `version` is undefined for a register without an entry. */
+/**
+ * A write that replaces the entry only if the register still has `version`. That is undefined for a register without an
+ * entry.
+ */
 export function replacing(version: Ballot | undefined, entry: CatalogEntry | undefined): Write {
   const bytes = entry && Buffer.from(JSON.stringify(entry));
   return {

@@ -7,7 +7,10 @@ import { recorderOf } from "../model/streams/records.js";
 import type { Catalog } from "./catalog.js";
 import { CHANGE_TABLE } from "./entry.js";
 
-/** What every member must be able to run, whether it opens the API or not. */
+/**
+ * The functions on items and tables that every member must be able to run, even one that does not serve the DynamoDB
+ * API.
+ */
 const tableFunctions: readonly KeyFunction[] = [WRITE_ITEM, MERGE_ITEM, STORE_MERGE, CHANGE_TABLE];
 
 export function tableHooks(

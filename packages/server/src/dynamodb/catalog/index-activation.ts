@@ -14,13 +14,19 @@ export interface IndexActivationOptions {
 }
 
 const LOOK_MS = 200;
-/** The first member may be alive but unable to activate an index, as with a full disk. So the others try too, once in so many looks. */
+/**
+ * Normally only the first live member checks whether an index is ready. It may be unable to activate one, for example
+ * with a full disk, so the others also check, once in this many rounds.
+ */
 const LOOKS_OF_OTHERS = 25;
 const ASK_MS = 2_000;
 
 const isBuilding = ({ status }: GlobalIndex): boolean => status === "CREATING";
 
-/** Runs on every node, also without the API. Returns the function that ends it. */
+/**
+ * Starts watching for indexes that are being built. Every node does this, even one that does not serve the DynamoDB
+ * API. Returns the function that stops it.
+ */
 export function activateIndexes(options: IndexActivationOptions): () => void {
   const { node, clock, log, catalog } = options;
   let cancel: (() => void) | undefined;
@@ -31,7 +37,7 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
     const isDue = ++looks % LOOKS_OF_OTHERS === 0 || isFirstAlive(node);
     for (const table of isDue ? building() : [])
       await activate(options, table).catch((error: unknown) => {
-        // The next look tries again.
+        // A failure of the node is not logged, because the next round tries again.
         if (!(error instanceof NodeFailure)) log("error", "an index can't be activated", { why: String(error) });
       });
     cancel = undefined;
@@ -50,7 +56,10 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
   };
 }
 
-/** One member asks for all. If two do, the second changes nothing. */
+/**
+ * Whether this member has the lowest name among those that seem alive, and so checks the indexes for all. If two
+ * members both think so, the second activation changes nothing.
+ */
 function isFirstAlive({ self, membership }: Node): boolean {
   return membership.memberTable.members().every(({ name }) => name >= self || !membership.seemsAlive(name));
 }

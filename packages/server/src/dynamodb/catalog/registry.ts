@@ -1,6 +1,10 @@
 /**
- * Orders the changes of tables. Each name has a register with the table of that name and its tags, so of two
- * simultaneous creations one wins (I446). What the register has decided is then published for all catalogs.
+ * Serializes the changes of tables. Each table name has a register (a strongly consistent key) that holds the table's
+ * definition and tags, so only one of two simultaneous creations wins (I446).
+ *
+ * A change is first *decided*, by a write to that register, and then *published* as a bucket setting, from which every
+ * member's catalog learns it. In between, the register carries a *mark*, so that the change is finished even if the
+ * member that made it dies.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK } from "@kvorum/core";
@@ -26,15 +30,15 @@ import { encodeTable, type Catalog } from "./catalog.js";
 import { CHANGE_TABLE, replacing, type Answer, type CatalogEntry, type Named, type TableChange } from "./entry.js";
 
 export interface PendingOperation {
-  /** The same for each attempt of one change. */
+  /** The change's operation ID (idempotency key), which is the same for all its attempts. */
   readonly name?: OperationName;
-  /** Of a retry: at most how long ago the first attempt began. */
+  /** Set for a retry: an upper bound for how long ago the first attempt began. */
   readonly ageMs?: number | undefined;
-  /** Until then, on the monotonic clock, failures that may pass are waited out. */
+  /** Until when temporary failures are retried, on the monotonic clock. */
   readonly deadlineAtMs: number;
-  /** If it returns a failure, the request ends with that before its deadline. */
+  /** Called before each retry. If it returns a failure, the request ends with that, even before its deadline. */
   readonly obstacle?: (() => Failure | undefined) | undefined;
-  /** A change is not decided once its requester has given up (I1140). */
+  /** The request's sender. A change is not made once its sender has given up waiting (I1140). */
   readonly requester?: Requester | undefined;
 }
 
@@ -42,7 +46,7 @@ export interface RegistryOptions {
   readonly node: Node;
   readonly clock: Clock;
   readonly catalog: Catalog;
-  /** For each request to the node. */
+  /** The timeout for each single call of the node. */
   readonly timeoutMs: number;
 }
 
@@ -51,14 +55,14 @@ interface Stored {
   readonly version: Ballot | undefined;
 }
 
-/** One request's change, through all of this member's tries. */
+/** The state of one request's change, which is kept across this member's retries. */
 interface Change {
-  /** The table's. */
+  /** The table's name. */
   readonly name: string;
   readonly operation: OperationName;
   readonly isRetry: boolean;
   readonly requester: Requester | undefined;
-  /** Of the first attempt, on the monotonic clock. */
+  /** When the first attempt began, on the monotonic clock. */
   readonly beganAtMs: number;
   mayBeDecided: boolean;
 }
@@ -67,11 +71,13 @@ const NO_ENTRY: CatalogEntry = { table: undefined, tags: [], dropped: undefined 
 const ONLY_ASKING: TableChange = { ...replacing(undefined, undefined), answer: new Uint8Array() };
 const OVERTAKEN = fail("condition-failed", "another attempt of this change has come first").failure;
 const FORGOTTEN = "An earlier attempt of this call was answered, but that answer is not remembered: describe the table";
-/** A register without a table is kept for retries, and then goes. */
+/** How long the register of a deleted table is kept, so that retries are recognized. After that it expires. */
 const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
 const FINISH_AGAIN_MS = 1_000;
-/** A lost race for the register, or a cluster that may recover. */
+/**
+ * The failures after which a change is tried again: it has lost a race for the register, or the cluster may recover.
+ */
 const PASSING: readonly FailureCode[] = [
   "exists",
   "condition-failed",
@@ -81,24 +87,26 @@ const PASSING: readonly FailureCode[] = [
   "not-owner",
 ];
 /**
- * A definition that grows must leave this much of its fact unused. Any change can make it compress a little worse, and a
- * full table must still be able to activate or delete an index, and to lose its protection.
+ * Padding that must still fit into the fact when a definition grows. Any change can make a definition compress a little
+ * worse, and a table at the size limit must still be able to activate or delete an index, and to turn off its deletion
+ * protection.
  */
 const SPARE_ROOM = "A".repeat(96);
 
-/** No further try can help. */
+/** Thrown if the request's sender may have given up. Unlike other failures with its code, it is never retried. */
 class TooLate extends NodeFailure {}
 
 export class Registry {
   readonly #options: RegistryOptions;
   readonly #cluster: string;
-  /** The names with a change that may be decided and not published, while this node attends to them. */
+  /** The names of the tables for which this node is finishing a change that may be decided but not yet published. */
   readonly #unfinished = new Set<string>();
 
   constructor(options: RegistryOptions) {
     this.#options = options;
     this.#cluster = options.node.cluster().cluster;
-    // A change marks its register until it is published, because its member may die in between.
+    // A change leaves a mark in its register until it is published, because its member may die in between. When the
+    // node reports such a mark, this member finishes the change.
     options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
@@ -132,7 +140,8 @@ export class Registry {
     } catch (error) {
       if (!change.mayBeDecided || !(error instanceof NodeFailure)) throw error;
       this.#finishSoon(name);
-      // The failure may say that nothing was changed, which is true only of its own step.
+      // The error's effect becomes `unknown`. The original failure may say that nothing was changed, but that is true
+      // only of the step that failed.
       const cause = error.problem.code === "quorum-not-met" ? "too few members have responded" : error.message;
       const detail = `the change of the table ${name} may be decided, and then takes effect as soon as it can: ${cause}`;
       throw new NodeFailure({ ...error.problem, detail, effect: "unknown" });
@@ -146,7 +155,8 @@ export class Registry {
     if (first?.refusal !== undefined) return first;
     if (first !== undefined) {
       change.mayBeDecided = true;
-      // The other attempt may have been decided after the read, and its member may have died before it could publish.
+      // An earlier attempt has decided this change. The entry is read again and published, because that may have
+      // happened after the read above, and that attempt's member may have died before it could publish.
       const { entry: newest } = await this.#read(change.name);
       await this.#publish(newest, newest.table, newest.dropped);
       return first;
@@ -156,8 +166,9 @@ export class Registry {
     try {
       edited = edit(entry);
     } catch (error) {
-      // Otherwise a delayed attempt could still be applied, and delete a table that its caller has created since. Even
-      // a first attempt may have one, because a browser repeats a request without marking it as a retry.
+      // A refusal is stored as the change's outcome too. Otherwise a delayed attempt could still be applied later, and
+      // for example delete a table that its caller has created since. Even a first attempt may have such a twin,
+      // because a browser repeats a request without marking it as a retry.
       if (error instanceof DynamoError)
         await this.#decide(change, stored, undefined, { refusal: { type: error.type, message: error.message } });
       throw error;
@@ -174,7 +185,9 @@ export class Registry {
       table?.globalIndexes.every((kept) => kept.id !== id),
     );
     const answer = { table, deletedIndexes };
-    // Two owners of the name can decide on the smaller side of a split, where nothing can be published.
+    // Before a new definition is decided, a majority of all members must be reachable. The register needs only a
+    // majority of its own owners, who could be on the smaller side of a network partition, where nothing can be
+    // published.
     if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
     const late = this.#options.node.attempts.refusalOfChange(change.requester);
     if (late?.ok === false) throw new TooLate(late.failure);
@@ -184,12 +197,13 @@ export class Registry {
     });
     change.mayBeDecided = true;
     await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
-    // The client need not wait for this. If it fails, the mark is reported.
+    // The client does not wait for the mark to be removed. If that fails, the node reports the mark later, and it is
+    // removed then.
     this.#unmark(change.name, next, ballot).catch(() => {});
     return answer;
   }
 
-  /** Undefined if no attempt was decided so far. */
+  /** The stored outcome of an earlier attempt of this change; undefined if none was decided so far. */
   async #firstAnswer(change: Change): Promise<Answer | undefined> {
     try {
       const { result } = await this.#runChange(change, ONLY_ASKING);
@@ -198,12 +212,16 @@ export class Registry {
     } catch (error) {
       if (!(error instanceof NodeFailure)) throw error;
       if (error.problem.code === "condition-failed") return undefined;
-      // The question changes nothing, even if it arrives late.
+      // This call only asks, and changes nothing even if it arrives late. So its failure has no effect, unless the
+      // request is a retry, whose earlier attempt may have had one.
       throw change.isRetry ? error : new NodeFailure({ ...error.problem, effect: "none" });
     }
   }
 
-  /** Makes `answer` that of all attempts, if the register is still as it was read. Without `next`, the entry stays. */
+  /**
+   * Stores `answer` as the outcome for all attempts, and `next` as the new entry, if the register is still as it was
+   * read. Without `next`, the entry stays.
+   */
   async #decide(
     change: Change,
     { entry, version }: Stored,
@@ -218,13 +236,18 @@ export class Registry {
     return ran;
   }
 
-  /** Otherwise a change that has failed would take effect with the next one of its name, perhaps months later. */
+  /**
+   * Publishes the table's decided change in the background and removes its mark, and retries until that succeeds.
+   * Otherwise a change whose request has failed would take effect only with the table's next change, perhaps months
+   * later.
+   */
   #finishSoon(name: string): void {
     if (this.#unfinished.has(name)) return;
     this.#unfinished.add(name);
     const attempt = async (): Promise<void> => {
       const { entry, version } = await this.#read(name);
-      // A member that has missed the table would find nothing to delete.
+      // This member catches up first. If it had missed the table's creation, it would find no table whose deletion it
+      // must publish.
       await asked((reply) => this.#options.node.tableBuckets.learn(reply));
       if (version !== undefined) await this.#unmark(name, entry, version);
     };
@@ -241,7 +264,10 @@ export class Registry {
     await this.#run(name, { function: UNMARK, argument: { version, lifeMs } });
   }
 
-  /** @throws NodeFailure if no member could publish it */
+  /**
+   * The entry that results from an edit, with a new revision if the definition has changed. @throws NodeFailure if no
+   * member could publish it, for example because it is too large
+   */
   #following(before: CatalogEntry, { table, tags }: Named): CatalogEntry {
     const { tableBuckets } = this.#options.node;
     const next = { ...before, tags };
@@ -282,12 +308,16 @@ export class Registry {
     const version = value && content.version;
     const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as CatalogEntry)) };
     const isLost = known !== undefined && known.revision > revisionOf(entry);
-    // Members may be backed up at different moments, so a restored register may be behind the facts or ahead of them.
+    // Whether the entry comes from a backup, and disagrees with the published definition. Members may be backed up at
+    // different moments, so a restored register may be behind the bucket settings, or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
-    // A deletion that still has its mark is finished, as after a power cut. Otherwise the table would return without its tags.
+    // A deletion whose register still has its mark was decided, but perhaps not published. Even after a restore, the
+    // register counts then, so that the deletion is completed as it would be after a power cut. Otherwise the table
+    // would return without its tags.
     const isDeleting = entry.table === undefined && content.intent !== undefined;
     if (!isLost && (!isRestoredApart || isDeleting)) return { entry, version };
-    // Then the facts count, because clients have been using the table that these define (I408).
+    // The register has lost a change, or was restored from another moment. The published definition then takes its
+    // place, because clients have been using that table (I408).
     await asked((reply) => node.tableBuckets.learn(reply));
     const table = catalog.find(name);
     return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
@@ -331,7 +361,10 @@ function isPassing(error: unknown): boolean {
   return error instanceof NodeFailure && !(error instanceof TooLate) && PASSING.includes(error.problem.code);
 }
 
-/** A client does better to ask another member than to wait for the disk. But a change that is decided has to wait. */
+/**
+ * Whether the failure is a full or broken disk. A request does not retry after it, because its client does better to
+ * ask another member. But a change that is already decided must still be finished, and so does retry.
+ */
 function isOfDisk(error: unknown): boolean {
   return error instanceof NodeFailure && ["storage-full", "storage-failed"].includes(error.problem.code);
 }
@@ -340,7 +373,10 @@ function revisionOf({ table, dropped }: CatalogEntry): number {
   return Math.max(table?.revision ?? 0, dropped?.revision ?? 0);
 }
 
-/** By more than `false` is longer than `true`. */
+/**
+ * Whether a definition's JSON gets longer. One character is ignored, so that changing `true` to `false`, as in turning
+ * off deletion protection, does not count.
+ */
 function grows(before: Table | undefined, after: Table): boolean {
   return before === undefined || JSON.stringify(after).length > JSON.stringify(before).length + 1;
 }

@@ -1,6 +1,6 @@
 /**
- * How large the tables and their indexes are. The members count a table's items, and the rest is estimated from the
- * first page of a scan. Clients poll DescribeTable, so both are kept for a moment.
+ * The sizes of tables and their indexes, for DescribeTable. The members count a table's items, and the rest is
+ * estimated from the first page of a scan. Clients poll DescribeTable, so the results are cached for a moment.
  */
 import type { BucketCount, Clock, ItemPage, Node, Primitives } from "@kvorum/core";
 import { entryOf, isIndexed, indexedPartOf } from "../model/items/entries.js";
@@ -12,7 +12,10 @@ import { asked, NodeFailure } from "../../base/node-failure.js";
 import { storedIn } from "./page-items.js";
 
 const FRESH_MS = 2_000;
-/** A member that hangs must not delay a description. The count is then estimated from the others. */
+/**
+ * The timeout for counting and sampling. It is short, so that a member that hangs does not delay a description. The
+ * count is then estimated from the other members.
+ */
 const ASK_MS = 250;
 const SAMPLE = { limit: 200, bytesMax: 512 * 1024, orFewer: true };
 
@@ -24,7 +27,10 @@ interface Kept {
 export class TableSizes {
   #counts: Promise<readonly BucketCount[]> = Promise.resolve([]);
   #countedAtMs = -Infinity;
-  /** A changed table is another object, so a new index is measured at once. */
+  /**
+   * The cached sizes. A changed table is a new object and so misses the cache, which means that a new index is measured
+   * at once.
+   */
   readonly #kept = new WeakMap<Table, Kept>();
 
   constructor(
@@ -49,13 +55,17 @@ export class TableSizes {
     const options = { via: "node", timeoutMs: ASK_MS } as const;
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
     const sample = page && (await storedIn(this.primitives, page.items).catch(unanswered));
-    // A page that ran out of time may be empty, and tells nothing then.
+    // Without a sample, the previous sizes are kept with the new count. An empty page with a cursor has run out of
+    // time, and is no sample either.
     if (page === undefined || sample === undefined || (page.items.length === 0 && page.cursor !== null))
       return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
     return sizeOf(table, sample, page.cursor === null ? sample.length : count);
   }
 
-  /** One question counts all tables. */
+  /**
+   * The item counts of all buckets. One request to the members counts all tables, so its result is cached for all of
+   * them.
+   */
   #counted(nowMs: number): Promise<readonly BucketCount[]> {
     if (nowMs - this.#countedAtMs >= FRESH_MS) {
       const last = this.#counts;
@@ -72,7 +82,7 @@ function unanswered(error: unknown): undefined {
   if (!(error instanceof NodeFailure)) throw error;
 }
 
-/** Of a table with `count` items that are like the sample. */
+/** Estimates the sizes of a table and its indexes, assuming that its `count` items are like the sample. */
 function sizeOf(table: Table, sample: readonly Uint8Array[], count: number): TableSize {
   const scaled = (amount: number): number => Math.round((amount * count) / (sample.length || 1));
   const measured = (sizes: readonly number[]): Size => ({

@@ -8,7 +8,10 @@ import type { Catalog } from "./catalog.js";
 export const STATED_TOPIC = "dynamodb";
 
 const stated = z.object({ provided: z.array(z.string()).readonly(), account: z.string().optional() });
-/** What the operator has told one member. `account` is absent if it does not serve DynamoDB's API. */
+/**
+ * What the operator has declared to one member with `--dynamodb-provided`, and the AWS account ID that it uses.
+ * `account` is absent if the member does not serve DynamoDB's API.
+ */
 export type Stated = z.infer<typeof stated>;
 
 const NAMES_SHOWN = 20;
@@ -17,7 +20,10 @@ const WORDS = {
   recovery: { lack: "not backed up", advice: "schedule backups, then state it with --dynamodb-provided recovery" },
 };
 
-/** Call this before the catalog follows its node: then each start names the tables again. */
+/**
+ * Logs a warning for each table that asks for something which is not provided. Call this before `catalog.follow`, so
+ * that existing tables are reported again at each start.
+ */
 export function logUnprovided(catalog: Catalog, provided: readonly Provision[], log: Log): void {
   catalog.watch((now, before) => {
     for (const provision of provisions) {
@@ -28,7 +34,10 @@ export function logUnprovided(catalog: Catalog, provided: readonly Provision[], 
   });
 }
 
-/** Lines for the risk report. `reports`: JSON by member. */
+/**
+ * The risk report's warnings about what tables ask for and members do not provide, and about differing account IDs.
+ * `reports` has each member's {@link Stated} as JSON.
+ */
 export function statedLines(
   catalog: Pick<Catalog, "all">,
   members: readonly string[],

@@ -1,6 +1,7 @@
 /**
- * The access key of a token. A signature can be checked only with the secret itself, and members store no secrets. So
- * each derives it from the token's hash and the members' key, which is in no backup and in no fact (I450).
+ * The AWS access key that belongs to a token. A signature can be verified only with the secret itself, and members
+ * store no tokens' secrets. So each member derives it from the token's hash and the cluster's member key, which is in
+ * no backup and is never gossiped (I450).
  */
 import { createHmac } from "node:crypto";
 import type { TokenRecord } from "@kvorum/core";

@@ -1,9 +1,12 @@
 /** Amazon's resource names of tables, and of their indexes and streams. */
 
-/** A cluster serves every region that a client names. Its account is made from its id, unless the operator sets one. */
+/**
+ * The region and account in an ARN. A cluster serves any region that a client names. Its account ID is derived from the
+ * cluster's ID, unless the operator sets one.
+ */
 export interface Home {
   readonly region: string;
-  /** Twelve digits. */
+  /** The AWS account ID, which has twelve digits. */
   readonly account: string;
 }
 
@@ -24,7 +27,7 @@ export function parseArn(text: string): Arn | undefined {
   return table === undefined ? undefined : { region, account, table, part };
 }
 
-/** `cluster`: the cluster's id in hex. */
+/** Derives an AWS account ID from `cluster`, the cluster's ID in hex. */
 export function accountOf(cluster: string): string {
   return String(BigInt(`0x${cluster}`) % 10n ** 12n).padStart(12, "0");
 }

@@ -1,4 +1,4 @@
-/** Parses the JSON of a request, unless its extent alone shows that it is invalid. */
+/** Parses the JSON of a request, but first rejects one whose depth or number of elements no valid request can have. */
 import { guardedJson, withoutPause, type Extent, type JsonGuard, type Steps } from "@kvorum/core";
 import { invalid } from "./errors.js";
 import { unreadable } from "./json.js";
@@ -8,10 +8,12 @@ import { itemTooLarge, nestedTooDeeply } from "./values/read.js";
 export const ITEMS_EXTENT: Extent = {
   // Each level of an item takes two of JSON, and the request's members a few more.
   levels: 4 * NESTING_LEVELS_MAX,
-  // An item has no room for more different names, and no other map of a request is nearly as large.
+  // The limit for the fields of one object. An item's size limit leaves no room for more distinct names, and no other
+  // map in a request is nearly as large.
   members: 150_000,
   elements: ITEM_BYTES_MAX,
-  // A request has 16 MiB, and the shortest attribute, {"L":[]}, is two parts.
+  // The limit for all fields and elements together. A request has at most 16 MiB, and the shortest attribute value,
+  // {"L":[]}, counts as two parts in eight bytes.
   parts: 4 * 1024 * 1024,
 };
 
@@ -21,7 +23,7 @@ const GUARD: JsonGuard = {
   most: ITEMS_EXTENT,
   decode: (bytes) => utf8.decode(bytes),
   refusal(why) {
-    // Amazon gives only the type of this error.
+    // The message is empty, because Amazon gives only the type of this error.
     if (why === "syntax") return unreadable("");
     if (why === "parts") return invalid("The request has too many values: send fewer items at once");
     return why === "levels" ? nestedTooDeeply() : itemTooLarge();

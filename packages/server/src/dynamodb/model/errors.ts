@@ -10,7 +10,7 @@ const SERVICE_ERRORS = [
   "UnrecognizedClientException",
 ] as const;
 
-/** Their text is in `Message`, that of all others in `message`. */
+/** Amazon puts the text of these errors into the field `Message`, and that of all others into `message`. */
 const TRANSACTION_ERRORS = [
   "IdempotentParameterMismatchException",
   "TransactionCanceledException",
@@ -44,7 +44,7 @@ function namespaceOf(type: ErrorType): string {
 export class DynamoError extends Error {
   override readonly name = "DynamoError";
 
-  /** @param members Further members of the answer, such as `Item` or `CancellationReasons`. */
+  /** @param members Further fields of the error response, such as `Item` or `CancellationReasons`. */
   constructor(
     readonly type: ErrorType,
     message: string,
@@ -58,7 +58,7 @@ export class DynamoError extends Error {
     return this.type === "ServiceUnavailable" ? 503 : 400;
   }
 
-  /** The JSON of the answer. */
+  /** The error response's JSON body. */
   body(): Record<string, unknown> {
     const text = isAmong(TRANSACTION_ERRORS, this.type) ? "Message" : "message";
     return { __type: `${namespaceOf(this.type)}#${this.type}`, [text]: this.message || undefined, ...this.members };
@@ -70,7 +70,10 @@ export const invalid = (message: string): DynamoError => new DynamoError("Valida
 export const invalidParameter = (message: string): DynamoError =>
   invalid(`One or more parameter values were invalid: ${message}`);
 
-/** A ValidationException of an action that does not fit its table. A transaction makes a cancellation reason of it. */
+/**
+ * A ValidationException for an action that does not fit its table's schema. In a transaction it becomes a cancellation
+ * reason.
+ */
 export class SchemaMismatch extends DynamoError {
   constructor(message: string) {
     super("ValidationException", message);
@@ -80,7 +83,7 @@ export class SchemaMismatch extends DynamoError {
 export const itemMismatch = (message: string): SchemaMismatch =>
   new SchemaMismatch(`One or more parameter values were invalid: ${message}`);
 
-/** Runs `read`, and changes the text of its ValidationException, usually to say which member was being read. */
+/** Runs `read`, and changes the text of its ValidationException, usually to say which field was being read. */
 export function rewording<T>(reword: (message: string) => string, read: () => T): T {
   try {
     return read();
@@ -91,13 +94,17 @@ export function rewording<T>(reword: (message: string) => string, read: () => T)
 
 const ECHO_LENGTH_MAX = 8192;
 
-/** A part of the request as a message repeats it: a request of megabytes must not get an error of megabytes. */
+/**
+ * Truncates a part of the request that an error message quotes, so that a request of megabytes does not get an error of
+ * megabytes.
+ */
 export const echo = (text: string): string =>
   text.length > ECHO_LENGTH_MAX ? `${text.slice(0, ECHO_LENGTH_MAX)}...` : text;
 
 /**
- * Rests only on what this member has not heard of, such as a table. The request begins again when a majority was heard,
- * so it must have done nothing yet (I520).
+ * A rejection that may be wrong, because it rests only on this member not knowing of something, such as a new table.
+ * The member then catches up with a majority, and runs the request again (I520). So an operation may throw this only
+ * before it has done anything.
  */
 export class UnconfirmedRefusal extends DynamoError {
   constructor({ type, message }: DynamoError) {
@@ -105,7 +112,9 @@ export class UnconfirmedRefusal extends DynamoError {
   }
 }
 
-/** In the words of the calls on items. Those on tables also name it. */
+/**
+ * The error for a missing table, as Amazon words it for operations on items. Operations on tables also name the table.
+ */
 export const noSuchTable = (): DynamoError =>
   new DynamoError("ResourceNotFoundException", "Requested resource not found");
 

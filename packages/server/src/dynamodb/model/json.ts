@@ -1,4 +1,4 @@
-/** The JSON types of a request's members. A member of another type is a SerializationException. */
+/** Checks the JSON types of a request's fields. A field of the wrong type gives a SerializationException. */
 import { DynamoError } from "./errors.js";
 
 export type JsonObject = Readonly<Record<string, unknown>>;

@@ -1,4 +1,7 @@
-/** The members that several operations share. Each enum has the order in which Amazon's messages list it. */
+/**
+ * The request fields (*members*, in Amazon's term) that several operations share. Each enum has the order in which
+ * Amazon's error messages list it.
+ */
 import { asObject, asString, type JsonObject } from "./json.js";
 import { EXPRESSION_OPERATORS_MAX, NAME, OLDER_OPERANDS_MAX, PLACEHOLDERS_MAX } from "./limits.js";
 import { atLeast, atMost, boolean, list, map, matching, oneOf, required, structure, text } from "./shapes.js";
@@ -10,7 +13,10 @@ const notEmpty = text({ min: 1 });
 
 export const indexName = name;
 
-/** A table's name or its ARN. It also serves as `keys` of a map by table. */
+/**
+ * A table's name or its ARN. It also has `constraints`, so that it can check the keys of a map by table, such as
+ * `RequestItems`.
+ */
 export const tableName: Shape<string> & { readonly constraints: readonly string[] } = {
   read(json, reading) {
     const value = asString(json);
@@ -20,15 +26,18 @@ export const tableName: Shape<string> & { readonly constraints: readonly string[
   constraints: [atMost("length", NAME.max), atLeast("length", NAME.min), matching(NAME.pattern)],
 };
 
-/** `TableName` in the calls on tables. */
+/** The field `TableName` in operations on tables, for whose absence Amazon has a message of its own. */
 export const tableCalled = {
   ...required(tableName),
   missing: "The parameter 'TableName' is required but was not present in the request",
 };
 
-/** An item or a key, still unchecked: Amazon looks at values after all bounds and enums. `readItem` checks it. */
+/**
+ * An item or a key. Its content is checked later, by `readItem`, because Amazon reports errors in values only after
+ * those in all bounds and enums.
+ */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
-/** One value, still unchecked. `readValue` checks it. */
+/** One attribute value. Its content is checked later, by `readValue`. */
 export const attributeValue: Shape<JsonObject> = { read: asObject };
 
 export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
@@ -50,7 +59,9 @@ const comparisons = map(structure({ ComparisonOperator: required(comparisonOpera
 const ConditionalOperator = oneOf("OR", "AND");
 const ExpressionAttributeNames = map(text(), { max: PLACEHOLDERS_MAX });
 
-/** For the actions of transactions, which do not know the older parameters. */
+/**
+ * The fields for placeholders alone. The actions of transactions use these, because they accept no legacy parameters.
+ */
 export const PLACEHOLDER_MEMBERS = { ExpressionAttributeNames, ExpressionAttributeValues: attributeMap };
 
 export const CONDITION_MEMBERS = {
@@ -86,5 +97,5 @@ export const QUERY_MEMBERS = {
   KeyConditionExpression: text(),
 };
 
-/** A request with any of the members above that hold expressions, or their older equivalents. */
+/** A request with any of the fields above that hold expressions, or their legacy equivalents. */
 export type ExpressionMembers = Structure<typeof UPDATE_MEMBERS & typeof SCAN_MEMBERS & typeof QUERY_MEMBERS>;

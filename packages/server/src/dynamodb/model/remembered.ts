@@ -1,4 +1,7 @@
-/** Values and expressions never change, so what is derived from one can be kept for as long as it lives. */
+/**
+ * Caches a function's result for as long as its argument lives. That is safe because values and expressions are never
+ * modified.
+ */
 export function remembered<Of extends object, Derived>(derive: (of: Of) => Derived): (of: Of) => Derived {
   const known = new WeakMap<Of, Derived>();
   return (of) => {

@@ -1,43 +1,58 @@
 /**
- * Declares the members of a request with their types, bounds and enums, and reads a request by that declaration.
- * Like Amazon, it reports all broken constraints in one message, in the order in which the members are declared.
+ * Declares the fields (*members*, in Amazon's term) of a request with their types, bounds and enums, and validates a
+ * request against that declaration. Like Amazon, it reports all violated constraints in one message, in the order in
+ * which the fields are declared.
  */
 import { echo, invalid } from "./errors.js";
 import { asArray, asBoolean, asNumber, asObject, asString, type JsonObject, setOwn } from "./json.js";
 
 export interface Shape<T> {
-  /** Throws for a wrong JSON type, and notes broken constraints in `reading`. */
+  /** Reads one value. Throws for a wrong JSON type, and records violated constraints in `reading`. */
   read(json: unknown, reading: ShapeCheck): T;
   readonly required?: boolean;
-  /** The message for a missing member, if Amazon has one of its own. */
+  /** The message for when this field is missing, if Amazon has a special one. */
   readonly missing?: string;
 }
 
-/** What a shape gives. */
+/** The type of the values that a shape reads. */
 export type Read<S> = S extends Shape<infer T> ? T : never;
 
 export interface Bounds {
   readonly min?: number;
   readonly max?: number;
-  /** For a few members, Amazon's message leaves the value out, and spells the path as the request does. */
+  /**
+   * Selects the short form of the error, which Amazon uses for a few fields: it leaves the value out, and spells the
+   * path as the request does.
+   */
   readonly isTerse?: boolean;
 }
 
 const VIOLATIONS_MAX = 10;
-/** Elements of one list or map that a message repeats. */
+/** How many elements of one list or map an error message quotes. */
 const SHOWN_MAX = 200;
-/** More parts than an echo has room for. */
+/**
+ * How many nested values an error message quotes in all. That is more than fits into the length to which `echo` cuts it
+ * anyway.
+ */
 const SHOWN_PARTS_MAX = 8192;
-/** Of all lists and maps of a request, beside those in its items. A hundred statements have no room for more parameters. */
+/**
+ * The limit for the elements of all lists and maps in a request, apart from those inside items. A hundred statements of
+ * the maximum length cannot use more parameters.
+ */
 const ELEMENTS_MAX = 409_600;
 
-/** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
+/**
+ * The state of validating one request: the current path, and the violations found so far. The path becomes text only
+ * when a constraint is violated.
+ */
 export class ShapeCheck {
   readonly path: (string | number | { readonly name: string; readonly inMessages: string })[] = [];
   readonly violations: string[] = [];
   #elements = 0;
 
-  /** @param constraint Such as "Member must not be null". */
+  /**
+   * Records a violation at the current path. `constraint` is Amazon's text for it, such as "Member must not be null".
+   */
   violated(json: unknown, constraint: string, isTerse = false): void {
     if (this.violations.length === VIOLATIONS_MAX) return;
     const value = isTerse ? "" : json === undefined || json === null ? "null " : `'${echo(shown(json, 0))}' `;
@@ -72,7 +87,10 @@ export const atMost = (measure: string, max: number): string =>
   `Member must have ${measure} less than or equal to ${max}`;
 export const matching = (pattern: string): string => `Member must satisfy regular expression pattern: ${pattern}`;
 
-/** A value as Java prints it. What is deep or long is left out. */
+/**
+ * Formats a value as Java prints it, which is how Amazon's messages quote it. Parts that are too deep or too long are
+ * left out.
+ */
 function shown(json: unknown, depth: number, left = { parts: SHOWN_PARTS_MAX }): string {
   if (left.parts-- <= 0) return "";
   if (json === null || typeof json !== "object") return String(json);
@@ -88,12 +106,15 @@ function shown(json: unknown, depth: number, left = { parts: SHOWN_PARTS_MAX }):
   return `{${members.join(", ")}}`;
 }
 
-/** Returns the declared members that the request has. Throws a SerializationException or a ValidationException. */
+/**
+ * Validates a request, and returns those of the declared fields that it has. Throws a SerializationException or a
+ * ValidationException.
+ */
 export function readRequest<T>(shape: Shape<T>, json: unknown): T {
   const reading = new ShapeCheck();
   const request = shape.read(json, reading);
   if (reading.violations.length === 0) return request;
-  // Amazon looks at the table's name before all else.
+  // If the table's name is invalid, only that is reported, because Amazon checks it before everything else.
   const ofName = reading.violations.filter((violation) => violation.includes(" at 'tableName' failed "));
   const found = ofName.length > 0 ? ofName : reading.violations;
   throw invalid(`${found.length} validation error${found.length === 1 ? "" : "s"} detected: ${found.join("; ")}`);
@@ -116,7 +137,10 @@ export const integer = (bounds: Bounds = {}): Shape<number> => ({
   },
 });
 
-/** @param limits The pattern must match the whole text, and is shown in the message as it is written. */
+/**
+ * A string field. The pattern in `limits` must match the whole text, and is shown in the error message as it is
+ * written.
+ */
 export function text(limits: Bounds & { readonly pattern?: string } = {}): Shape<string> {
   const { pattern } = limits;
   const expression = new RegExp(`^(?:${pattern})$`);
@@ -151,7 +175,10 @@ export const list = <T>(element: Shape<T>, bounds: Bounds = {}): Shape<T[]> => (
 type Lengths = Required<Pick<Bounds, "min" | "max">>;
 
 export interface MapLimits extends Bounds {
-  /** A shape for the keys, with all its constraints: the message lists them, and not only the broken one. */
+  /**
+   * The shape of the map's keys, with the texts of all its constraints, because Amazon's message lists them all, and
+   * not only the violated one.
+   */
   readonly keys?: Shape<string> & { readonly constraints: readonly string[] };
   /** For a map of lists: the bounds of each list's length. */
   readonly lengths?: Lengths;
@@ -188,12 +215,12 @@ function fits(shape: Shape<unknown>, json: unknown): boolean {
 type Members = Readonly<Record<string, Shape<unknown>>>;
 type RequiredNames<M> = { [Name in keyof M]: M[Name] extends { required: true } ? Name : never }[keyof M];
 
-/** What `structure(members)` gives. */
+/** The type of the values that `structure(members)` reads. */
 export type Structure<M> = { readonly [Name in RequiredNames<M>]: Read<M[Name]> } & {
   readonly [Name in Exclude<keyof M, RequiredNames<M>>]?: Read<M[Name]>;
 };
 
-/** Unknown members are ignored, and `null` means absent. */
+/** The shape of an object with these fields. Unknown fields are ignored, and `null` counts as absent. */
 export function structure<M extends Members>(members: M): Shape<Structure<M>> {
   const declared = Object.entries(members).map(([name, shape]) => ({
     name,

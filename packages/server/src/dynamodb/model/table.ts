@@ -3,34 +3,42 @@ import type { KeySchema } from "./values/keys.js";
 
 export interface Table {
   readonly name: string;
-  /** A UUID. A table that is created again under the same name has another id and another bucket. */
+  /** The table's ID, a UUID. A table that is created again under the same name has another ID and another bucket. */
   readonly id: string;
   /** The ordered bucket that holds its items. */
   readonly bucket: string;
   readonly createdAtMs: number;
-  /** Rises with each change, also from one table to the next of the same name. */
+  /**
+   * The definition's version number. It rises with each change, and also from one table to the next of the same name.
+   */
   readonly revision: number;
-  /** Whether writes are taken in a split, instead of being linearizable. It never changes. */
+  /**
+   * Whether the table is eventually consistent, and so accepts writes during a network partition. Otherwise it is
+   * linearizable. This never changes.
+   */
   readonly isAvailable: boolean;
-  /** One hash attribute, and at most one range attribute. */
+  /** The primary key: one hash attribute, and at most one range attribute. */
   readonly key: KeySchema;
   readonly localIndexes: readonly Index[];
   readonly globalIndexes: readonly GlobalIndex[];
   /** The attribute that says when an item expires. */
   readonly ttlAttribute?: string | undefined;
-  /** The oldest first. Only the last one can be enabled. */
+  /** The table's streams, oldest first. Only the last one can be enabled. */
   readonly streams: readonly Stream[];
   readonly isProtected: boolean;
-  /** Set if encryption was asked for: the KMS key as it was named. It encrypts nothing (tables/provisions.ts). */
+  /**
+   * Set if encryption was asked for: the KMS key as the request named it. Kvorum encrypts nothing with it
+   * (tables/provisions.ts).
+   */
   readonly encryptionKey?: string | undefined;
-  /** Set if point-in-time recovery is switched on. */
+  /** The recovery period in days, if point-in-time recovery is switched on. */
   readonly recoveryDays?: number | undefined;
-  /** The rest is only repeated to clients: nothing is throttled or billed. */
+  /** This and the following fields are only reported back to clients. Nothing is throttled or billed. */
   readonly capacity: Capacity;
-  /** When it last began to be paid per request. */
+  /** When the table last switched to on-demand billing (`PAY_PER_REQUEST`). */
   readonly onDemandAtMs?: number | undefined;
   readonly tableClass?: string | undefined;
-  /** When an update last set the class. */
+  /** When an update last set `tableClass`. */
   readonly classAtMs?: number | undefined;
 }
 
@@ -42,9 +50,9 @@ export interface Index {
 }
 
 export interface GlobalIndex extends Index {
-  /** Differs from that of each earlier index of the table, also of the same name. */
+  /** The index's ID. It differs from that of every earlier index of the table, even one with the same name. */
   readonly id: string;
-  /** `CREATING` until the items from before its creation are in it. */
+  /** `CREATING` until the items that existed before the index have been added to it. */
   readonly status: "CREATING" | "ACTIVE";
   readonly capacity: Capacity;
 }
@@ -53,14 +61,16 @@ export const projectionTypes = ["ALL", "INCLUDE", "KEYS_ONLY"] as const;
 
 export interface Projection {
   readonly type: (typeof projectionTypes)[number];
-  /** What `INCLUDE` holds beside the keys. Empty for the other types. */
+  /** The attributes that `INCLUDE` projects in addition to the keys. Empty for the other types. */
   readonly attributes: readonly string[];
 }
 
 export const streamViewTypes = ["NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"] as const;
 
 export interface Stream {
-  /** The time of its creation, such as `2026-12-26T13:14:00.123`. It is unique in the table. */
+  /**
+   * The stream's name, which is the time of its creation, such as `2026-12-26T13:14:00.123`. It is unique in the table.
+   */
   readonly label: string;
   readonly viewType: (typeof streamViewTypes)[number];
   readonly createdAtMs: number;
@@ -73,13 +83,13 @@ export interface Units {
 }
 
 export interface Capacity {
-  /** Absent if the table is paid per request. */
+  /** The provisioned throughput; absent if the table is billed per request. */
   readonly provisioned?: Units | undefined;
   readonly onDemand?: Units | undefined;
   readonly warm?: Units | undefined;
 }
 
-/** The tag that makes a new table available, with the value `available`. */
+/** The tag that makes a new table eventually consistent, if its value is `available`. */
 export const WRITES_TAG = "kvorum:writes";
 
 export function indexNamed(table: Table, name: string): Index | GlobalIndex | undefined {

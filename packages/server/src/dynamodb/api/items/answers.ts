@@ -1,4 +1,4 @@
-/** The parts of answers that single calls, batches and transactions share. */
+/** The parts of responses that single calls, batches and transactions share. */
 import type { Right } from "@kvorum/core";
 import { project } from "../../model/expressions/project.js";
 import type { Projection } from "../../model/expressions/tree.js";
@@ -11,7 +11,10 @@ import type { Select } from "../../model/partiql/statement.js";
 import type { Item } from "../../model/values/value.js";
 import { jsonBytes, RawJson } from "../../../values/json-pieces.js";
 
-/** The JSON of an answer. Its items are {@link RawJson}: parsed, those of one batch could fill the heap. */
+/**
+ * Serializes a response. Its items stay unparsed, as {@link RawJson}, because the parsed items of one batch could fill
+ * the heap.
+ */
 export const printed = (answer: object): Uint8Array => jsonBytes(answer, Infinity) as Uint8Array;
 
 const partOf = (stored: Uint8Array, paths: Projection): Item =>
@@ -28,7 +31,7 @@ export function shownRow(select: Select, stored: Uint8Array): Uint8Array {
   return select.paths ? encodeItem(rowOf(select, partOf(stored, select.paths))) : stored;
 }
 
-/** A write whose answer may show the item is a read too. */
+/** The permissions that a write needs. If its response may show the item, it also needs `read`. */
 export function rightsToWrite({
   returns = "NONE",
   showsFailed = false,
@@ -36,13 +39,19 @@ export function rightsToWrite({
   return returns === "NONE" && !showsFailed ? "write" : ["write", "read"];
 }
 
-/** Only tables with a local index have them. Collections are not measured, since nothing limits them to 10 GB here. */
+/**
+ * A write's `ItemCollectionMetrics`, which only tables with a local index have. The size is a fixed estimate: Kvorum
+ * does not have Amazon's limit of 10 GB for an item collection, and so does not measure them.
+ */
 export function collectionMetrics({ table, key }: PlannedWrite): object | undefined {
   if (table.localIndexes.length === 0) return undefined;
   return { ItemCollectionKey: keyOf({ hash: table.key.hash, range: [] }, key), SizeEstimateRangeGB: [0, 1] };
 }
 
-/** The same for several writes: each collection once, under the name or ARN that the request has for its table. */
+/**
+ * The `ItemCollectionMetrics` of several writes: each collection once, under the name or ARN that the request has for
+ * its table.
+ */
 export function collectionMetricsByTable(writes: readonly { name: string; write: PlannedWrite }[]): object {
   const tables = new Map<string, Map<string, object>>();
   for (const { name, write } of writes) {

@@ -7,12 +7,18 @@ import { expiredAt, expiryIndexId, expiryMsOf } from "../../model/items/expiry.j
 import type { Context } from "../operation.js";
 
 const UNKNOWN = Number.NEGATIVE_INFINITY;
-/** The cluster's time is corrected by small steps all the time. */
+/**
+ * If the time goes back by more than this, all tables are checked again. Smaller steps are ignored, because the
+ * cluster's time is corrected by small steps all the time.
+ */
 const STEP_BACK_MS = 60_000;
 
 export class DueTables {
   readonly #context: Pick<Context, "node" | "catalog">;
-  /** By bucket: no item of its table expires earlier. A table without items that will expire is missing. */
+  /**
+   * For each table's bucket, a time before which none of its items expires. A table without items that will expire has
+   * no entry.
+   */
   readonly #earliestMs = new Map<string, number>();
   readonly #watches: readonly (() => void)[];
   #rollbacks: number | undefined;
@@ -35,7 +41,8 @@ export class DueTables {
     const { node, catalog } = this.#context;
     const nowMs = node.functions.earliestMs();
     const { rollbacks } = node.indexes.own;
-    // A clock that was years ahead has passed over items as too old to count.
+    // All tables are checked again if the index was rolled back, or the clock has jumped back. A clock that was years
+    // ahead has skipped items whose expiry time seemed too old to count.
     if (rollbacks !== this.#rollbacks || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
     this.#rollbacks = rollbacks;
@@ -45,7 +52,7 @@ export class DueTables {
     return buckets;
   }
 
-  /** Whether the node's own index has an entry that has expired. */
+  /** Whether this node's own expiry index for the table has an entry whose time has come. */
   async isDue(bucket: string): Promise<boolean> {
     const { node, catalog } = this.#context;
     this.#earliestMs.delete(bucket);
@@ -58,7 +65,8 @@ export class DueTables {
     );
     if (lowest === null) return false;
     const atMs = lowest === undefined ? UNKNOWN : expiryMsOf(lowest);
-    // The read may have missed a write during it, which has made the time unknown again.
+    // A write during the read has set the time to `UNKNOWN` again, and the read may have missed that write. So its
+    // result is stored only if there was none.
     if (!this.#earliestMs.has(bucket)) this.#earliestMs.set(bucket, atMs);
     return lowest !== undefined && atMs <= nowMs;
   }

@@ -1,7 +1,8 @@
 /**
- * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the API, and
- * searches only its own index, and only in tables that have something due (I577, I981). An item's first live owner
- * deletes it; the others step in when it is overdue. Two nodes that both delete it do no harm.
+ * Deletes the expired items of tables in the background (I472). Every node runs this, even one that does not serve the
+ * DynamoDB API. It searches only its own index, and only in tables that have something due (I577, I981). An item's
+ * first live owner deletes it, and the other owners step in when it is overdue. It does no harm if two nodes delete the
+ * same item.
  */
 import type { IndexQuery, ItemPage, RequestOptions } from "@kvorum/core";
 import { DynamoError } from "../../model/errors.js";
@@ -20,21 +21,24 @@ export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "c
 }
 
 const LOOK_MS = 1_000;
-/** So many are deleted at once. Then it is the next table's turn. */
+/** How many items are deleted at once, before it is the next table's turn. */
 const PAGE_ITEMS = 64;
 /** The pause between pages of which nothing could be deleted, so that full disks don't keep the members busy. */
 const STUCK_MS = 100;
-/** The first owner may lack the item, or be building its index. */
+/**
+ * How long after an item's expiry the other owners delete it. They must, because the first owner may lack the item, or
+ * may still be building its index.
+ */
 const OVERDUE_MS = 3_000;
 const NO_BODY = new Uint8Array();
 
 export class Expirer {
   readonly #options: ExpirerOptions;
   readonly #due: DueTables;
-  /** Where the searches go on whose last page was not the last. */
+  /** The cursors of the searches that have further pages, by search and bucket. */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
-  /** Whether the last look has deleted an item, or found it renewed. */
+  /** Whether the last round has made progress: it deleted an item, or found that its expiry had been extended. */
   #hasAdvanced = false;
   #isStopped = false;
 
@@ -70,7 +74,7 @@ export class Expirer {
         } catch (error) {
           this.#report(table, error);
         }
-        // Its own backlog comes first.
+        // While this node has a backlog of items for which it is the first owner, it does not step in for others.
         if (own === "first" && this.#hasAdvanced && cursors.has(search)) break;
       }
     }
@@ -93,7 +97,8 @@ export class Expirer {
     const { node, catalog } = this.#options;
     const { range, condition } = expiredAt(attribute, node.functions.earliestMs() - (own === "first" ? 0 : OVERDUE_MS));
     const index = expiryIndexId(attribute);
-    // From the other end, so that they don't race a first owner that works through a backlog.
+    // The other owners search from the newest expiry backwards, so that they do not race a first owner that is working
+    // through a backlog from the oldest.
     const reverse = own === "others";
     const query = {
       bucket: table.bucket,
@@ -115,11 +120,13 @@ export class Expirer {
         return writeItem(calling, write).catch(unlessRenewed);
       }),
     );
-    // The search goes on behind the items that stay. Otherwise a page of them would hide all later ones.
+    // Failed deletes are only logged, and the search continues after them. Otherwise a page of items that cannot be
+    // deleted would hide all later ones.
     const failed = outcomes.find((outcome) => outcome.status === "rejected");
     if (failed !== undefined) this.#report(table, failed.reason);
     const written = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
-    // Of two members that step in, the one that finds items gone slows down.
+    // If two members step in for the same first owner, the one that finds items already gone does not count that as
+    // progress, and so slows down.
     this.#hasAdvanced ||= written.length > 0 && !(reverse && written.includes(undefined));
     return page.cursor;
   }

@@ -1,6 +1,7 @@
 /**
- * Holds a request through a failover or contention. An SDK uses up its retries within 0.2 s, which is before a dead
- * member is noticed. So the API repeats the call itself, until the request's deadline.
+ * Retries a request's calls inside the node (*holds* the request) during a failover or contention. An SDK uses up its
+ * own retries within 0.2 s, which is before a dead member is noticed. So the API repeats the call itself, until the
+ * request's deadline.
  */
 import { MEMORY_SHORT, type Failure, type FailureCode, type Outcome, type Reply } from "@kvorum/core";
 import { noSuchIndex, noSuchTable } from "../../model/errors.js";
@@ -8,7 +9,10 @@ import { type Index, isGlobal, type Table } from "../../model/table.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Context } from "../operation.js";
 
-/** What reads and writes of items use of a request. The deletion of expired items has no request, and makes its own. */
+/**
+ * The parts of a request's context that reads and writes of items need. The deletion of expired items has no request,
+ * and builds these itself.
+ */
 export type Calling = Pick<
   Context,
   | "node"
@@ -28,16 +32,22 @@ export type Calling = Pick<
   | "body"
 >;
 
-/** What time may mend. A node that is stopping says so at once, and the SDK's retry finds another. */
+/**
+ * The temporary failures, after which the call is retried here. `stopping` is not among them: a stopping node reports
+ * that at once, so that the SDK's retry can reach another node.
+ */
 const PASSING: readonly FailureCode[] = ["quorum-not-met", "overloaded", "transaction-conflict"];
 /** The longest random pause after the first failure. It doubles with each further one. */
 const PAUSE_FIRST_MS = 20;
 const PAUSE_MAX_MS = 320;
 
-/** `mayHaveRun`: whether an earlier call may have had an effect. */
+/** One attempt of a call. `mayHaveRun` says whether an earlier attempt may have taken effect. */
 type Call<T> = (reply: Reply<T>, mayHaveRun: boolean) => void;
 
-/** Rejects with a {@link NodeFailure}. */
+/**
+ * Runs `call`, and retries it after temporary failures, with backoff, until the request's deadline. Rejects with a
+ * {@link NodeFailure}.
+ */
 export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obstacle">, call: Call<T>): Promise<T> {
   const { clock, deadlineAtMs } = context;
   return new Promise((resolve, reject) => {
@@ -55,10 +65,10 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
     const take = (outcome: Outcome<T>): void => {
       if (outcome.ok) return resolve(outcome.value);
       const { failure } = outcome;
-      // The owners may know of the deletion before this member does.
+      // Here `kind-fixed` means that the table was deleted. Its items' owners may learn that before this member does.
       if (failure.code === "kind-fixed" && failure.effect === "none") return reject(noSuchTable());
       mayHaveRun ||= failure.effect === "unknown";
-      // Another attempt would read the large item again, which is what the node lacks the memory for.
+      // A lack of memory is not retried: another attempt would read the same large item again.
       if (failure === MEMORY_SHORT.failure) return failed(failure);
       const waitMs = Math.max(failure.retryAfterMs ?? 0, pauseMs * Math.random());
       if (!PASSING.includes(failure.code) || clock.monotonicMs() + waitMs + pauseMs >= deadlineAtMs)
@@ -75,8 +85,8 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
 }
 
 /**
- * {@link held}, for a call that the node refuses once its table or index is deleted. Waiting would not mend that, so the
- * request gets the error of one that has arrived after the deletion.
+ * Like {@link held}, for a call that fails once its table or index is deleted. Retrying would not help then, so the
+ * request gets the same error as one that has arrived after the deletion.
  */
 export function heldFor<T>(context: Calling, table: Table, index: Index | undefined, call: Call<T>): Promise<T> {
   const checkIsThere = (): void => {
@@ -93,7 +103,10 @@ export function heldFor<T>(context: Calling, table: Table, index: Index | undefi
   });
 }
 
-/** Only a limit ends a page, so the time of its parts that have succeeded does not count towards its deadline (I521). */
+/**
+ * Runs one part of reading a page, and if it succeeds, extends the request's deadline by the time that it took. A page
+ * may end only at its limit of items or bytes, so one that is making progress must not time out (I521).
+ */
 export async function advancing<T>(context: Calling, part: () => Promise<T>): Promise<T> {
   const leftMs = context.deadlineAtMs - context.clock.monotonicMs();
   const obstacle = context.obstacle?.();

@@ -1,4 +1,4 @@
-/** The record of an item. */
+/** Finds the key ID under which an item is stored. */
 import { idOf } from "@kvorum/core";
 import { invalid } from "../../model/errors.js";
 import { namesOfKey } from "../../model/items/keys.js";
@@ -6,7 +6,7 @@ import type { Table } from "../../model/table.js";
 import type { Item } from "../../model/values/value.js";
 import type { Context } from "../operation.js";
 
-/** `item` must have been checked against the table's key. */
+/** The key ID of an item. `item` must have been checked against the table's key schema. */
 export function itemId({ primitives }: Pick<Context, "primitives">, table: Table, item: Item): Uint8Array {
   const { key, sort } = namesOfKey(table.key, item);
   return idOf(primitives, table.bucket, key, table.isAvailable ? "ordered" : "ordered-consistent", sort);
@@ -16,7 +16,7 @@ export function areDistinct(ids: readonly Uint8Array[]): boolean {
   return new Set(ids.map((id) => Buffer.from(id).toString("latin1"))).size === ids.length;
 }
 
-/** For a batch. */
+/** Rejects a batch that names the same item twice. */
 export function checkDistinct(context: Context, items: readonly { readonly table: Table; readonly key: Item }[]): void {
   if (!areDistinct(items.map(({ table, key }) => itemId(context, table, key))))
     throw invalid("Provided list of item keys contains duplicates");

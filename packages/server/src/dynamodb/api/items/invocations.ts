@@ -4,7 +4,10 @@ import { limits, type OperationName } from "@kvorum/core";
 import { DynamoError } from "../../model/errors.js";
 import type { Calling } from "./holding.js";
 
-/** The same for all attempts of a call. A call without an invocation id gets a new one, for the API's own retries. */
+/**
+ * A hash that identifies an SDK's call, and is the same for all its attempts. A call without an invocation ID gets a
+ * random one, so that at least the API's own retries are recognized.
+ */
 function invocationOf(context: Calling): bigint {
   if (context.invocation !== undefined) return context.invocation;
   const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
@@ -12,19 +15,28 @@ function invocationOf(context: Calling): bigint {
   return (context.invocation = primitives.hash64(body, seed));
 }
 
-/** `step` tells the writes of one request apart, which may be of the same item. The API's own retries must keep the result. */
+/**
+ * The operation ID (idempotency key) of one write of the request. `step` tells apart the writes of one request, which
+ * may be of the same item. Call this once for each write, and reuse the result in the API's own retries.
+ */
 export function operationName(context: Calling, step: number): OperationName {
   const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;
   return context.node.functions.nameOfCall(invocationOf(context) ^ BigInt(step), isNewCall);
 }
 
-/** At most how long before this request its first attempt began; undefined if this is the first. */
+/**
+ * An upper bound for how long before this request the call's first attempt began; undefined if this is the first
+ * attempt.
+ */
 export function earlierAttemptsMs({ invocationId, attempt = Infinity }: Calling): number | undefined {
-  // An SDK does not tell the age.
+  // An SDK does not say when its first attempt began, so the bound is the whole time for which writes are remembered.
   return invocationId === undefined || attempt <= 1 ? undefined : limits.operationMemoryMs;
 }
 
-/** The SDK repeats the call after this error, in vain and without harm. Made-up values would be worse. */
+/**
+ * The error for a retry whose write is done, but whose `ReturnValues` are no longer known. The SDK retries after it,
+ * which is useless but harmless. Returning made-up values would be worse.
+ */
 export const answerForgotten = (): DynamoError =>
   new DynamoError(
     "InternalServerError",

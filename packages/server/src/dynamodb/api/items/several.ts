@@ -8,7 +8,7 @@ import type { Context } from "../operation.js";
 import { inStep } from "../steps.js";
 import { fetchItem } from "./single.js";
 
-/** What a request keeps of an item: its memory, and the size that counts towards the answer's limit. */
+/** What a request keeps of an item: `bytes` is its memory, and `size` is what counts toward the response's limit. */
 interface Kept {
   readonly bytes: number;
   readonly size: number;
@@ -18,14 +18,17 @@ export const noRoom = (): NodeFailure => new NodeFailure(NO_ROOM_TO_READ);
 
 export const sourceOf = (tables: readonly Table[]): string => [...new Set(tables.map(({ bucket }) => bucket))].join();
 
-/** `tables`: that of each item. */
+/** Sets up the memory accounting for reading several items. `tables` has the table of each item. */
 export function readingOf(context: Context, tables: readonly Table[], answerBytesMax: number): RequestReads {
   const { deadlineAtMs } = context;
   const source = sourceOf(tables);
   return context.reading({ source, count: tables.length, eachBytesMax: ITEM_BYTES_MAX, answerBytesMax, deadlineAtMs });
 }
 
-/** Undefined if the earlier items have filled the answer. @throws NodeFailure, also if there is no room */
+/**
+ * Reads one item as soon as the request's memory allows, and returns what `keep` makes of it. Undefined if earlier
+ * items have already filled the response. @throws NodeFailure, also if there is no memory for the item
+ */
 export async function fetchInTurn<T extends Kept>(
   context: Context,
   reading: RequestReads,

@@ -1,4 +1,4 @@
-/** Reads or writes one item, in a table of either kind. */
+/** Reads or writes one item, in a strongly or an eventually consistent table. */
 import { versionsOf, type Content, type Ran, type VersionsRead } from "@kvorum/core";
 import { SHOW_ITEM } from "../../model/items/computations.js";
 import { hasOnlyValues, MERGE_ITEM, mergingOf, STORE_MERGE } from "../../model/items/merge-function.js";
@@ -33,13 +33,16 @@ async function fetchMerged(context: Calling, table: Table, id: Uint8Array): Prom
   const { bytes, isOpen } = await computed(primitives, SHOW_ITEM, { versions: versionsOf(state) });
   if (state.siblings.length > 1 && !isOpen && isFromQuorum && hasOnlyValues(table.bucket, state)) {
     const operation = { function: STORE_MERGE, argument: table.bucket };
-    // If it fails, the next read tries again.
+    // The merge is stored in the background, and a failure is ignored, because the next read tries again.
     node.functions.run(node.request(id, context.options("write")), operation, undefined, () => {});
   }
   return bytes;
 }
 
-/** In a consistent table, a retry gets the answer of its first attempt. `step` counts the writes of a request that may name an item twice. */
+/**
+ * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. `step` numbers the
+ * writes of a request that may name an item twice.
+ */
 export async function writeItem(context: Calling, write: PlannedWrite, step = 0): Promise<Written> {
   const { node, clock } = context;
   const { table, key, rules } = write;
@@ -47,7 +50,9 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   context.hotKeys?.saw(id, true);
   const name = operationName(context, step);
   const earlierMs = earlierAttemptsMs(context);
-  // A request that is sent twice then meets itself at one owner. So do calls with a fixed id, which would otherwise count as one (I611).
+  // An increment's first attempt goes to the item's first owner. If the same request is sent twice, both copies then
+  // arrive at one owner, which can recognize the duplicate. Calls that share a fixed invocation ID meet there too, and
+  // would otherwise be counted as one increment (I611).
   const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
     ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }

@@ -31,29 +31,41 @@ export interface Reason {
 }
 
 export interface Committed {
-  /** By step, for those that are metered. */
+  /** The consumed capacity of each step; undefined for a step that was not asked to report it. */
   readonly usages: readonly (Usage | undefined)[];
-  /** Whether another call with the same token has committed it. Then the units are those of reads. */
+  /**
+   * Whether an earlier call with the same `ClientRequestToken` had committed the transaction. The consumed capacity is
+   * then reported as read units.
+   */
   readonly isReplayed: boolean;
 }
 
 /** What a transaction's record keeps for later attempts, as JSON. */
 interface Kept {
-  /** The call that has run it. */
+  /** Identifies the SDK's call that ran the transaction. */
   readonly invocation: string;
-  /** The request that has run it, if that was a first attempt. */
+  /** Identifies the single request that ran it, if that request was marked as a first attempt. */
   readonly first?: string | undefined;
   readonly reasons?: readonly Reason[];
   readonly usages?: readonly (Usage | null)[];
 }
 
-/** The start of a {@link Kept} with reasons, which may have megabytes of items. */
+/**
+ * Matches the start of the JSON of a cancelled transaction's {@link Kept}, and captures its invocation. This avoids
+ * parsing its reasons, which may hold megabytes of items.
+ */
 const CANCELLED_BY = /^\{"invocation":"(\w+)","reasons"/;
 const INNOCENT: Reason = { Code: "None" };
 const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is ongoing for the item" };
-/** An item's JSON is larger than the size that Amazon counts, usually by a third at most. */
+/**
+ * The limit for the stored JSON of the items that one transaction reads. It is far above Amazon's limit, because an
+ * item's JSON is larger than the size that Amazon counts, though usually by a third at most.
+ */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
-/** The JSON of the items in a cancellation. The transaction's record holds them all, as one value. */
+/**
+ * The limit for the JSON of all items in a cancellation's reasons. The transaction's record stores them together, as
+ * one value.
+ */
 const SHOWN_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 const TOO_LARGE = "Transaction payload size cannot exceed 4MB.";
@@ -66,8 +78,11 @@ export function cancelled(reasons: readonly Reason[]): DynamoError {
 }
 
 /**
- * Plans each step. One that does not fit its table cancels the transaction; other errors are plain ones.
- * @param blamed Which of those steps get a reason. Amazon names all such statements, but only the first such action.
+ * Plans each step of a transaction. A step that does not fit its table's schema cancels the transaction; other errors
+ * are thrown as they are.
+ *
+ * @param blamed Which of the unfit steps get a cancellation reason. Amazon names all of them for PartiQL statements,
+ * but only the first for other actions.
  */
 export async function planEach<Step, Planned>(
   context: Context,
@@ -97,14 +112,15 @@ function reasonOf({ type, message, members }: DynamoError): Reason {
   };
 }
 
-/** All writes or none. `clientToken`: the request's `ClientRequestToken`. */
+/** Applies all writes or none. `clientToken` is the request's `ClientRequestToken`. */
 export async function writeTogether(
   context: Context,
   writes: readonly PlannedWrite[],
   clientToken: string | undefined,
   name = operationName(context, 0),
 ): Promise<Committed> {
-  // An SDK draws both, so they are equal only if a test has fixed its generator. Then the token names nothing.
+  // An SDK generates both the token and the invocation ID at random, so they are equal only if a test has fixed its
+  // generator. All calls then have the same token, so it is ignored.
   const token = clientToken === context.invocationId ? undefined : clientToken;
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
@@ -121,7 +137,8 @@ export async function writeTogether(
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
     answerOf: (outcomes: Outcomes) => printed({ ...keptOf(invocation, outcomes), first }),
-    // A token stands for a transaction that took effect. One that was cancelled is tried again by the next call.
+    // A token protects only a transaction that took effect. If the stored outcome is a cancellation of another call,
+    // this call runs the transaction again.
     isOutdated(answer: Uint8Array): boolean {
       const [, by = invocation] = CANCELLED_BY.exec(textOf(answer.subarray(0, 64))) ?? [];
       return by !== invocation;
@@ -131,7 +148,8 @@ export async function writeTogether(
     node.functions.transact(transaction, context.options("write"), reply),
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = await keptIn(answer);
-  // As with a single write, a first attempt never passes for another request with its invocation id (I611).
+  // This request says that it is a first attempt, but another request with its invocation ID has run the transaction.
+  // As with a single write, it must not be taken for a retry of that one (I611).
   if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
     if (kept.first !== undefined)
       return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
@@ -139,7 +157,8 @@ export async function writeTogether(
   }
   if (reasons !== undefined) throw cancelled(reasons);
   const isReplayed = kept.invocation !== invocation;
-  // The step's write units tell the item's size in KB.
+  // A transaction's writes cost twice the usual units. A replay is charged as a read instead, and the item's size for
+  // that is taken from the step's write units, each of which is 1 KB.
   const charged = ({ table, indexes }: Usage): Usage =>
     isReplayed ? unitsOf(2 * readUnits(table * 1024, true)) : { table: 2 * table, indexes };
   return { usages: usages.map((usage) => (usage === null ? undefined : charged(usage))), isReplayed };
@@ -158,7 +177,8 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
     const json = itemShownIn(outcome.failure);
     if (json === undefined) return reasonOf(errorIn(outcome.failure) as DynamoError);
     shownBytes += Buffer.byteLength(outcome.failure.detail);
-    // If the reason only left its item out, the client would conclude that the item does not exist.
+    // An item that does not fit gives an error as its reason. If the reason just left the item out, the client would
+    // conclude that it does not exist.
     if (shownBytes > SHOWN_BYTES_MAX) return reasonOf(invalid(ANSWER_TOO_LARGE));
     return { ...reasonOf(conditionFailed(undefined)), Item: new RawJson(Buffer.from(json)) };
   });
@@ -168,12 +188,15 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
 const keptIn = async (answer: Uint8Array): Promise<Kept> =>
   (answer.length > JSON_PIECE_BYTES ? await withPauses(parsingBody(answer)) : JSON.parse(textOf(answer))) as Kept;
 
-/** What two requests with one token must share. Between them, the table may be changed or created again, and a map may get another order. */
+/**
+ * The parts of a write that must be equal in two requests with the same token. The table's definition and the order of
+ * a map's fields are not among them, because both may change between the requests.
+ */
 function meaningOf({ table, given, rules: { action, condition, update, isMetered } }: PlannedWrite): unknown {
   return [table.name, action, decodeItem(given), condition ?? null, update ?? null, isMetered === true];
 }
 
-/** The items at one moment, as they are stored. The keys must have been checked. */
+/** Reads the items as of one moment, in their stored form. The keys must have been checked. */
 export async function fetchTogether(
   context: Context,
   reads: readonly { readonly table: Table; readonly key: Item }[],
@@ -215,13 +238,19 @@ function idsOf(context: Context, items: readonly { readonly table: Table; readon
   return ids;
 }
 
-/** What a write brings beside its item or key. */
+/**
+ * The size of the values in a write's condition and update, which counts toward the transaction's limit in addition to
+ * its item or key.
+ */
 function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): number {
   const operands = condition === undefined ? [] : operandsOf(condition);
   return operands.reduce((sum, each) => sum + ("value" in each ? valueSize(each.value) : 0), broughtBytes(update));
 }
 
-/** The size, if it is too much for a transaction. No item is larger than its JSON, so most need not be measured. */
+/**
+ * The total size of the items and of `more` if it exceeds the limit for a transaction; otherwise undefined. An item's
+ * size is never above the length of its JSON, so most items need not be measured.
+ */
 async function oversizeOf(
   context: Context,
   items: readonly Uint8Array[],
@@ -242,7 +271,8 @@ function rethrow(error: unknown, steps: number, isRetry: boolean): never {
     throw new DynamoError("IdempotentParameterMismatchException", message);
   }
   if (code !== "transaction-conflict") throw error;
-  // An SDK repeats the first of these, and never the second: so only a transaction that cannot commit is cancelled.
+  // SDKs retry after `TransactionInProgressException`, and never after a cancellation. So a transaction is reported as
+  // cancelled only if no attempt of it can still commit.
   throw isRetry || effect === "unknown"
     ? new DynamoError("TransactionInProgressException", "The transaction with the given request token is in progress")
     : cancelled(Array.from({ length: steps }, () => CONFLICT));

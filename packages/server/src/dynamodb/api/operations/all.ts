@@ -1,4 +1,4 @@
-/** The operations that the API serves. All others are answered with `UnknownOperationException`. */
+/** The operations that the API serves. All others get `UnknownOperationException`. */
 import { confirmed, type Operation } from "../operation.js";
 import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";
@@ -9,7 +9,7 @@ import * as tables from "./tables.js";
 import * as tags from "./tags.js";
 import { transactGetItems, transactWriteItems } from "./transactions.js";
 
-/** Those of the target `DynamoDB_20120810`. */
+/** The operations of DynamoDB itself, whose `X-Amz-Target` begins with `DynamoDB_20120810`. */
 export const operations: Readonly<Record<string, Operation>> = {
   CreateTable: tables.createTable,
   DescribeTable: tables.describeTable,
@@ -40,7 +40,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   ExecuteTransaction: executeTransaction,
 };
 
-/** Those of the target `DynamoDBStreams_20120810`. */
+/** The operations of DynamoDB Streams, whose `X-Amz-Target` begins with `DynamoDBStreams_20120810`. */
 export const streamOperations: Readonly<Record<string, Operation>> = {
   ListStreams: confirmed(listStreams),
   DescribeStream: describeStream,

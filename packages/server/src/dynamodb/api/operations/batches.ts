@@ -53,7 +53,8 @@ export const batchGetItem: Operation = async (json, context) => {
     const keys = request.Keys.map((key) => readItem(key, allowance));
     return { name, request, keys, projection: readExpressions(request, "projection").projection };
   });
-  // One table may not use an expression while another uses the older parameter.
+  // The tables' parameters are also checked together, because one table may not use `ProjectionExpression` while
+  // another uses the legacy `AttributesToGet`.
   checkCombination(Object.assign({}, ...Object.values(RequestItems)) as Read<typeof KEYS>, "projection");
   const reads = asked.flatMap((ofTable) => {
     const table = context.table(ofTable.name, "read");
@@ -91,7 +92,10 @@ export const batchGetItem: Operation = async (json, context) => {
   });
 };
 
-/** An item's part of an answer. The sizes are by Amazon's rules, after the projection and before it. */
+/**
+ * One item's part of a response. `bytes` is the length of its JSON. `size` and `wholeSize` are its sizes by Amazon's
+ * rules, after the projection and before it.
+ */
 interface Shown {
   readonly json: RawJson | undefined;
   readonly bytes: number;
@@ -128,7 +132,9 @@ export const batchWriteItem: Operation = async (json, context) => {
   for (const [at, { name, request }] of writes.entries()) {
     const outcome = outcomes[at] as (typeof outcomes)[number];
     if (outcome.status === "fulfilled") usages.push([name, outcome.value.usage]);
-    // The application would send it again as a new call. After an error, the SDK repeats this one, which is recognised.
+    // A write that may have taken effect fails the whole batch. If it were reported as unprocessed, the application
+    // would send it again as a new call, and it could apply twice. After an error, the SDK retries this same call,
+    // which is deduplicated.
     else if (mayHaveRun(context, outcome.reason)) throw outcome.reason;
     else unprocessed.set(name, [...(unprocessed.get(name) ?? []), request]);
   }
@@ -156,7 +162,10 @@ function changeOf(
   return { action: "put", item, isMetered };
 }
 
-/** In a batch, an item with a wrong key gets the message of a wrong key. */
+/**
+ * Plans one write of a batch. An item's key is first checked on its own, because in a batch Amazon reports a wrong one
+ * with the message for a key, and not with that for an item.
+ */
 function planned(table: Table, change: WriteRequest): PlannedWrite {
   if (change.action === "put") checkKey(table.key, keyOf(table.key, change.item));
   return planWrite(table, change);
@@ -167,19 +176,26 @@ function mayHaveRun(context: Context, error: unknown): boolean {
   return (error as NodeFailure).problem.effect === "unknown" || earlierAttemptsMs(context) !== undefined;
 }
 
-/** The table was deleted while the batch ran. Its items stay unprocessed: the error would deny the writes to other tables. */
+/**
+ * Whether the table was deleted while the batch ran. Its items are then reported as unprocessed, because failing the
+ * batch with this error would imply that the writes to other tables had not happened.
+ */
 function isTableGone(error: unknown): boolean {
   return error instanceof DynamoError && error.type === "ResourceNotFoundException";
 }
 
-/** Waits for all. Throws if none has succeeded, or if one has failed for another reason than the cluster's state. */
+/**
+ * Waits for all calls, and returns their outcomes. Throws if none has succeeded, or if one has failed with anything but
+ * a failure of the node or a deleted table.
+ */
 async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   const outcomes = await Promise.allSettled(calls);
   const failed = outcomes.filter((outcome) => outcome.status === "rejected");
   const fatal = failed.find(({ reason }) => !(reason instanceof NodeFailure) && !isTableGone(reason));
   if (fatal !== undefined) throw fatal.reason;
   if (failed.length < calls.length) return outcomes;
-  // The error stands for all items, so it must not say that nothing was written if one may have been.
+  // The thrown error stands for all items. So one with an unknown effect is preferred: it must not say that nothing was
+  // written if something may have been.
   const reasons = failed.map(({ reason }) => reason as Error);
   const failures = reasons.filter((reason) => reason instanceof NodeFailure);
   throw failures.find(({ problem }) => problem.effect === "unknown") ?? (reasons[0] as Error);

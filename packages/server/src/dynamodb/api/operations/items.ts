@@ -30,7 +30,10 @@ const ITEM_START = Buffer.from('{"Item":');
 const ITEM_END = Buffer.from("}");
 const NO_MEMBERS = Buffer.from("{}");
 
-/** Every read of a consistent table is linearizable, so `ConsistentRead` only changes the units. */
+/**
+ * Every read of a strongly consistent table is linearizable, so `ConsistentRead` changes only the capacity units that
+ * are reported.
+ */
 export const getItem: Operation = async (json, context) => {
   const request = readRequest(GET, json);
   const key = readItem(request.Key);

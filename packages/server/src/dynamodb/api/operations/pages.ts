@@ -63,7 +63,8 @@ function askedIn(request: Request, kind: "query" | "scan"): Asked {
   const { ExclusiveStartKey: start } = request;
   checkSelect(request, kind);
   const segment = segmentIn(request);
-  // Amazon names the starting key in most errors about its values, but not in those about numbers and sets' members.
+  // Amazon prefixes most errors about the values of `ExclusiveStartKey` with `BAD_START_KEY`, but not those about
+  // numbers and the members of sets.
   const reword = (problem: string): string =>
     /numeric value|significant digits|magnitude|number set|duplicates/.test(problem)
       ? problem

@@ -39,7 +39,8 @@ const ReturnConsumedCapacity = members.returnConsumedCapacity;
 const SINGLE = structure({
   ...GIVEN,
   ConsistentRead: boolean,
-  // Four times Amazon's limit. A token holds up to 15 KB of keys, and JSON in base64 can make eight bytes of each.
+  // The limit is four times Amazon's. Kvorum's token holds up to 15 KB of keys, and JSON escapes and base64 can turn
+  // each of those bytes into eight.
   NextToken: text({ min: 1, max: 131_072 }),
   Limit: integer({ min: 1 }),
   ReturnConsumedCapacity,
@@ -91,7 +92,10 @@ function plan(table: Table, statement: Write, given: Given, metering: Metering):
   return planStatement(table, statement, { showsFailed: showsFailed(given), isMetered: isMetered(metering) });
 }
 
-/** The only condition of a put is that of an INSERT. */
+/**
+ * Runs a statement's write. A put can only come from an INSERT, whose one condition is that the item does not exist, so
+ * its failure is reported as a duplicate.
+ */
 async function write(context: Context, planned: PlannedWrite): Promise<Written> {
   try {
     return await writeItem(context, planned);
@@ -143,15 +147,19 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
   return { table, key, run };
 }
 
-/** A statement's own error. A failure of the cluster ends the batch: the SDK repeats it, and no write runs twice. */
+/**
+ * Returns the error if it concerns only one statement, and throws otherwise. A failure of the cluster thus fails the
+ * whole batch. The SDK then retries it, and deduplication keeps any write from running twice.
+ */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
-  // No SDK repeats a batch after a conflict, and the application would conclude that no statement has run.
+  // A transaction conflict stays the statement's own error. No SDK retries a batch that fails with one, and the
+  // application would conclude that no statement had run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
   if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
     return invalid(error.problem.detail);
-  // The failure's own effect says nothing about the other statements.
+  // The batch's effect is unknown even if this failure had none, because other statements may have been applied.
   throw error instanceof NodeFailure ? new NodeFailure({ ...error.problem, effect: "unknown" }) : error;
 }
 
@@ -167,7 +175,8 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     context,
     Statements,
     (given): (CheckedStatement & { readonly name: string }) | { readonly refusal: object } => {
-      // Amazon names the table once a statement has become the request of an item operation.
+      // An error has a `TableName` only if the statement has got as far as becoming an operation on an item, as at
+      // Amazon.
       let TableName: string | undefined;
       try {
         const statement = parseAlone(given);
@@ -189,7 +198,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
   if (kinds.size > 1) throw invalid("Read and write requests together in the same batch is not supported.");
   const checked = steps.filter((step) => "run" in step);
   checkDistinct(context, checked);
-  // The items of so few statements cannot fill an answer.
+  // The response needs no size limit, because the items of so few statements cannot reach one.
   const reading = readingOf(
     context,
     checked.map(({ table }) => table),
@@ -224,7 +233,7 @@ function checkInTransaction(context: Context, statement: Statement): void {
     if (statement.returning !== undefined) throw invalid("RETURNING clause is not supported in ExecuteTransaction.");
     return;
   }
-  // A missing table is reported after the faults of all statements.
+  // A missing table is ignored here, and reported later, after the errors in all statements.
   const table = context.catalog.find(context.allowed(statement.table, "read"));
   if (table === undefined) return;
   if (isSelect(statement)) keyOfSelect(table, statement, context.operation);
@@ -278,7 +287,8 @@ async function selectTogether(context: Context, selects: readonly Select[], mete
     ({ table }, at) => [table, unitsOf(2 * readUnits(storedSize(items[at]), true))] as const,
   );
   return printed({
-    // Only here do paths keep their shape, as those of a ProjectionExpression do.
+    // In a transaction, selected paths keep their nesting, as those of a ProjectionExpression do. Every other SELECT
+    // flattens them into columns.
     Responses: await mapInSteps(context, selects, ({ paths }, at) => ({ Item: shownItem(items[at], paths) })),
     ConsumedCapacity: consumedByTable(metering, usages, "ReadCapacityUnits"),
   });

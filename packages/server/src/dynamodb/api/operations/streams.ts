@@ -18,9 +18,9 @@ const RIGHTS = ["read", "list"] as const;
 const STREAMS_MAX = 100;
 const RECORDS_MAX = 1_000;
 const RECORDS_BYTES_MAX = 1024 * 1024;
-/** The shard of a disabled stream stays open for so long, for the changes that are still on their way. */
+/** How long the shard of a disabled stream stays open, so that changes which are still on their way can arrive. */
 const CLOSING_MS = 5_000;
-/** How far a client's time may be ahead. Amazon takes half a second, and refuses five. */
+/** How far in the future a client's `Timestamp` may be. Amazon accepts half a second, and rejects five seconds. */
 const AHEAD_MS_MAX = 3_000;
 
 const streamArn = text({ min: 37, max: 1024 });
@@ -55,10 +55,10 @@ const GET_RECORDS = structure({
 interface Found extends Stream {
   readonly table: Table;
   readonly arn: string;
-  /** Of its only shard: the name in the cluster, and the id for clients. */
+  /** The stream's only shard: `shard` is its name inside the cluster, and `shardId` the ID that clients see. */
   readonly shard: string;
   readonly shardId: string;
-  /** Before all of its records. */
+  /** A position before all of the stream's records. */
   readonly start: StreamPosition;
 }
 
@@ -164,8 +164,9 @@ async function placeOf(context: Context, stream: Found, number: string, isAfter:
   const foreign = invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
   if (position === undefined) throw foreign;
   if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
-  // A shard without writes for a day expires whole, and begins again at higher numbers. Then only a number's age tells
-  // that it was a record's. The reader must learn of that: it may have missed later ones.
+  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. Only its age then
+  // shows that a sequence number once belonged to a record. Such a reader must get `TrimmedDataAccessException`,
+  // because it may have missed later records.
   const isOld = position.page < firstPageAt(horizonMs(context));
   if (position.page > end.page) throw isOld && end === stream.start ? trimmed() : foreign;
   const { records, next } = await read(context, stream, position, 1);
@@ -195,13 +196,16 @@ function seek(context: Context, { shard }: Found, atMs: number): Promise<StreamP
   return held(context, (reply) => context.node.streams.seek(shard, atMs, reply));
 }
 
-/** Behind all records that the stream has now. */
+/** The position after all records that the stream has now. */
 async function endOf(context: Context, stream: Found): Promise<StreamPosition> {
   const end = await seek(context, stream, Infinity);
   return end.page > stream.start.page ? end : stream.start;
 }
 
-/** The place of the last record, or the start of a shard without records. Readers compare their checkpoint with it. */
+/**
+ * The position of the last record, or the start of a shard without records. It becomes the `EndingSequenceNumber`, with
+ * which readers compare their checkpoint.
+ */
 async function lastOf(context: Context, stream: Found): Promise<StreamPosition> {
   const end = await endOf(context, stream);
   if (end === stream.start) return end;

@@ -32,7 +32,10 @@ const UPDATE_RECOVERY = structure({
   ),
 });
 
-/** Amazon's first quota. Each table is also one of the cluster's buckets with settings. */
+/**
+ * The limit on tables, which is Amazon's default quota. Each table also counts as one of the cluster's buckets with
+ * settings.
+ */
 const TABLES_MAX = 2_500;
 
 export const createTable: Operation = async (json, context) => {
@@ -83,7 +86,8 @@ export const deleteTable: Operation = async (json, context) => {
 
 export const describeTable: Operation = async (json, context) => {
   const known = context.catalog.find(visible(context, readRequest(OF_TABLE, json).TableName));
-  // Libraries describe a table before they use it, and an available one must work on every side of a split (I470).
+  // An eventually consistent table is described without asking a majority. Libraries describe a table before they use
+  // it, and such a table must work on every side of a network partition (I470).
   if (known?.isAvailable !== true) await confirm(context);
   const table = described(json, context);
   return { Table: description(table, context, { status: "ACTIVE", size: await context.sizes.of(table) }) };
@@ -131,7 +135,7 @@ export const describeContinuousBackups: Operation = async (json, context) => {
   return { ContinuousBackupsDescription: describeRecovery(table, context) };
 };
 
-/** Amazon's first quotas. Nothing is throttled here. */
+/** Returns Amazon's default quotas. Kvorum does not throttle by them. */
 export const describeLimits: Operation = async () => ({
   AccountMaxReadCapacityUnits: 80_000,
   AccountMaxWriteCapacityUnits: 80_000,
@@ -144,7 +148,10 @@ export const describeEndpoints: Operation = async (_json, { host }) => ({
   Endpoints: [{ Address: host, CachePeriodInMinutes: 1_440 }],
 });
 
-/** The name of a table that the caller may see: one on which it has any right. */
+/**
+ * Returns the name of a table that the caller may see, which is one on which it has any permission. Otherwise it
+ * throws.
+ */
 export function visible(context: Context, nameOrArn: string): string {
   const name = context.allowed(nameOrArn, []);
   return bucketRights.some((right) => context.caller.may(right, name)) ? name : context.allowed(name, "read");
@@ -155,7 +162,10 @@ interface Changed {
   readonly deleted: readonly GlobalIndex[];
 }
 
-/** Changes the table of that name or its tags, once for all attempts of the request. */
+/**
+ * Applies `edit` to the table of that name or to its tags. It takes effect only once, however often the request is
+ * retried.
+ */
 export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
   const { registry, deadlineAtMs, obstacle, requester } = context;
   const call = { name: operationName(context, 0), ageMs: earlierAttemptsMs(context) };

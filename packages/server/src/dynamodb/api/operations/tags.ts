@@ -1,4 +1,7 @@
-/** The operations on tags. These are only in the register of the table's name, so reading them needs a majority too. */
+/**
+ * The operations on tags. Tags are stored only in the table's register (catalog/registry.ts), and not in each node's
+ * catalog, so reading them needs a majority too.
+ */
 import { DynamoError, invalid, invalidParameter } from "../../model/errors.js";
 import { list, readRequest, required, structure, text } from "../../model/shapes.js";
 import { tagList } from "../../model/tables/members.js";
@@ -38,11 +41,11 @@ async function retag(context: Context, arn: string, edit: (tags: Tags) => Tags):
     const tags = tagsIn(before, arn);
     return { table: before.table, tags: keepingWrites(tags, edit(tags)) };
   });
-  // Amazon's answer has no body.
+  // The response has an empty body, like Amazon's.
   return new Uint8Array();
 }
 
-/** The other operations also take a table's name. */
+/** Requires an ARN. The operations on tags do not accept a table's plain name, as the others do. */
 function onlyArn(arn: string): string {
   if (arn.startsWith("arn:")) return arn;
   throw invalidParameter(`ARNs must start with 'arn:': ${arn}`);

@@ -1,4 +1,7 @@
-/** A consistent Query of a local index (I575). Each candidate is read, and takes the place that its item has then. */
+/**
+ * A strongly consistent Query of a local index (I575). The owners list *candidates*: the items that may be in the
+ * range. Each is then read, and sorted by the index key that it has at that moment.
+ */
 import type { IndexPlace, IndexQuery, ItemNames, KeyCandidates } from "@kvorum/core";
 import { indexKeyOf } from "../../model/items/index-keys.js";
 import { keyOfNames, namesOfKey, namesOfKeys } from "../../model/items/keys.js";
@@ -14,14 +17,20 @@ import type { Context } from "../operation.js";
 import { inStep } from "../steps.js";
 
 const CANDIDATES = { first: 1_250, max: 10_000 };
-/** The first reads show how large the items are. */
+/**
+ * How many items are read at once. The first batch is small, and the sizes of its items decide how large later ones may
+ * be.
+ */
 const READS_AT_ONCE = { first: 8, max: 64 };
 
 export function placeOf(table: Table, index: Index, item: Item): IndexPlace {
   return { ...namesOfKey(table.key, item), indexKey: indexKeyOf(index.key, item) ?? [] };
 }
 
-/** Returns false if the owners can't vouch for their candidates. `first` is of no use then. */
+/**
+ * Fills `first` with the page's items. Returns false if the owners cannot guarantee that their list of candidates is
+ * complete, and `first` must then be discarded.
+ */
 export async function fillFromCandidates(
   context: Context,
   { table, limit: wanted = Infinity }: Selection,
@@ -56,7 +65,8 @@ export async function fillFromCandidates(
       await advancing(context, () => offer(candidates.names.slice(at, (at += count))));
     }
     if (candidates.cursor === null) return true;
-    // A longer list begins at the same place, because an item may have moved from behind the shorter one into it.
+    // The next, longer list starts from the same place, until it has the maximum length. An item may have moved
+    // meanwhile from beyond the shorter list into it.
     if (limit === CANDIDATES.max) cursor = candidates.cursor;
     limit = Math.min(CANDIDATES.max, 4 * limit);
   }

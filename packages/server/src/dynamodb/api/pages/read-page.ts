@@ -13,7 +13,7 @@ import { storedItems } from "./sources.js";
 
 export interface PageRead {
   readonly page: Page;
-  /** Only if a limit has ended the page. */
+  /** The `LastEvaluatedKey`. It is set only if a limit has ended the page. */
   readonly lastKey: Item | undefined;
 }
 

@@ -26,8 +26,8 @@ export function storedItems(context: Context, selection: Selection, room: Room):
   if (index === undefined)
     return range === undefined ? scanned(context, selection, room) : ranged(context, selection, range, room);
   if (isGlobal(index)) return indexed(context, selection, index, room);
-  // A consistent scan of a local index reads the table, and the other scans must have the same order. An index may leave
-  // most items out, so each batch is larger than the one before.
+  // Every scan of a local index reads the table itself: a strongly consistent one has to, and the others must have the
+  // same order. The index may leave most items out, so each batch is larger than the one before.
   let batchCount = 0;
   if (range === undefined) return scanned(context, selection, () => room() * 4 ** batchCount++);
   return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);
@@ -80,7 +80,10 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
   );
 }
 
-/** Reads the owners' candidates, or all items of the partition key if they can't vouch for those. */
+/**
+ * The items of a strongly consistent Query of a local index. It reads the candidates that the owners list, or all items
+ * of the partition key if that list may be incomplete.
+ */
 async function* sortedNow(context: Context, selection: Selection, index: Index, range: KeyRange): Batches {
   const { key = "", ...query } = queryOf(selection, index);
   let first = new FirstInIndex(selection, index, range);

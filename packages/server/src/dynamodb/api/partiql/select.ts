@@ -29,16 +29,19 @@ export interface Paging {
 export interface Rows {
   readonly rows: readonly RawJson[];
   readonly usage: Usage;
-  /** Only if a limit has ended the page. */
+  /** The `LastEvaluatedKey`. It is set only if a limit has ended the page. */
   readonly lastKey: Item | undefined;
   readonly nextToken: string | undefined;
 }
 
 /** What a `NextToken` holds, as JSON in base64. */
 interface Position {
-  /** A hash of the statement with its parameters, and of its table's id. */
+  /**
+   * A hash of the statement with its parameters, and of its table's ID, so that the token is valid for no other
+   * request.
+   */
   readonly of: string;
-  /** Which of the statement's ranges. */
+  /** The index of the key range, among the statement's, in which the next page begins. */
   readonly at: number;
   readonly after?: Item | undefined;
 }
@@ -56,7 +59,8 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   let room = paging.limit ?? Infinity;
   let bytes = 0;
   const pages: Page[] = [];
-  // A whole key has one item at most, so as many of them as the page has room for can be read at once.
+  // A range that fixes the whole primary key has at most one item. If all ranges do, several are read at once, as far
+  // as the page has room for them.
   const atOnce = ranges.every((range) => keyIn({ ...selection, range }) !== undefined) ? KEYS_AT_ONCE : 1;
   const tables = ranges.slice(at, at + room).map(() => table);
   const reading = readingOf(context, tables, PAGE_BYTES_MAX);
@@ -88,7 +92,7 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   };
 }
 
-/** The key of the table that the range fixes, if it fixes all of it. */
+/** The primary key that the range selects, if it fixes all of the table's key attributes. */
 function keyIn({ table, index, range }: Selection): Item | undefined {
   const values = range === undefined || index !== undefined ? [] : [...range.hash, ...range.equal];
   const attributes = attributesOf(table.key);
@@ -96,7 +100,10 @@ function keyIn({ table, index, range }: Selection): Item | undefined {
   return Object.fromEntries(attributes.map(({ name }, at) => [name, values[at]])) as Item;
 }
 
-/** Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. Undefined if earlier keys have filled the page. */
+/**
+ * Reads a page of one key range. Unlike a Query, it returns no `lastKey` if the page ends at the last key that the
+ * range can hold, which saves an empty page. Undefined if earlier keys have already filled the response.
+ */
 async function readRange(context: Context, reading: RequestReads, selection: Selection): Promise<PageRead | undefined> {
   const { table, index, range, isReverse } = selection;
   const key = keyIn(selection);
@@ -112,7 +119,7 @@ async function readRange(context: Context, reading: RequestReads, selection: Sel
   });
 }
 
-/** A client can forge a token, so it gets the checks of an `ExclusiveStartKey`. */
+/** Decodes a `NextToken`. A client can forge one, so its key gets the same checks as an `ExclusiveStartKey`. */
 function positionIn(token: string, of: string, { selection, ranges }: PlannedSelect): Position {
   let position: Position;
   try {

@@ -8,7 +8,7 @@ import { type Condition, type Operand, type Test, valueAt } from "./tree.js";
 
 type Found = AttributeValue | undefined;
 
-/** A missing item is one without attributes. */
+/** Whether the condition is true for the item. A missing item counts as one without attributes. */
 export function holds(condition: Condition, item: Item = {}): boolean {
   if (!("conditions" in condition)) {
     const values = condition.operands.map((operand) => valueOf(operand, item));
@@ -65,7 +65,10 @@ function passes(op: Test["op"], values: readonly Found[]): boolean {
 
 const comparisonsOf = remembered((a: AttributeValue) => remembered((b: AttributeValue) => equalValues(a, b)));
 
-/** An expression can compare the same two documents hundreds of times. */
+/**
+ * Compares two values. The result is cached for lists, maps and sets, because an expression can compare the same two
+ * large values hundreds of times.
+ */
 function areEqual(a: AttributeValue, b: Found): boolean {
   return b === undefined || (a.L ?? a.M ?? membersOf(a)) === undefined ? equalValues(a, b) : comparisonsOf(a)(b);
 }

@@ -6,15 +6,15 @@ import { Tokens } from "./tokens.js";
 import type { Path } from "./tree.js";
 
 export abstract class Grammar extends Tokens {
-  /** Operators and functions so far. */
+  /** The number of operators and functions parsed so far, which Amazon limits. */
   protected operators = 0;
 
-  /** A condition without AND, OR or NOT outside parentheses. */
+  /** Parses a condition that has no AND, OR or NOT outside parentheses. */
   protected abstract predicate(): Syntax;
   protected abstract operand(): Syntax;
-  /** The list after IN. */
+  /** Parses the list after IN. */
   protected abstract choices(): Syntax[];
-  /** A step of a path, at its start or after a dot. */
+  /** Parses an attribute's name, at the start of a path or after a dot. */
   protected abstract name(): string;
 
   protected call(name: string, args: readonly Syntax[]): Call {
@@ -35,7 +35,7 @@ export abstract class Grammar extends Tokens {
     return this.take("NOT") ? this.call("NOT", [this.nested(() => this.negation())]) : this.predicate();
   }
 
-  /** The comparison that begins with `left`, if one follows. */
+  /** Parses the rest of a comparison whose first operand is `left`. Undefined if no comparison follows. */
   protected comparison(left: Syntax): Call | undefined {
     const comparator = this.takeOneOf(COMPARATORS);
     if (comparator !== undefined) return this.call(comparator, [left, this.operand()]);

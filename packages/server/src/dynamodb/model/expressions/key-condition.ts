@@ -10,11 +10,14 @@ export interface KeyRange {
   readonly hash: readonly KeyValue[];
   /** The values that the first RANGE attributes must equal. */
   readonly equal: readonly KeyValue[];
-  /** The condition on the RANGE attribute after those. It is never `=`. */
+  /** The condition on the next RANGE attribute after those in `equal`. Its operator is never `=`. */
   readonly last?: KeyTerm;
 }
 
-/** The operators of key conditions, and what they become when the value stands on the left. */
+/**
+ * The operators of key conditions, each with the one that it becomes if its operands are swapped, as in `:v < key`.
+ * Null if they cannot be swapped.
+ */
 export const MIRRORED = {
   "=": "=",
   "<": ">",
@@ -85,7 +88,7 @@ export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange
   return last === undefined ? { hash, equal } : { hash, equal, last };
 }
 
-/** Each RANGE attribute before the last one that the condition names needs an equality. */
+/** Requires an equality on each RANGE attribute before the last one that the condition names. */
 function checkLeftToRight(condition: KeyCondition, attributes: readonly KeyAttribute[]): void {
   const terms = attributes.map(({ name }) => condition.find((term) => term.name === name));
   const last = terms.findLastIndex((term) => term !== undefined);

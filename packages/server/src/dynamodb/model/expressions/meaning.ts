@@ -14,14 +14,17 @@ export interface Call {
   readonly args: readonly Syntax[];
 }
 
-/** An operand that is wrong is a `problem`: the errors of a condition are reported from left to right. */
+/**
+ * A node of the parsed syntax. An invalid operand becomes a `problem` node, and is not reported at once, so that a
+ * condition's errors are reported from left to right.
+ */
 export type Syntax = Call | { readonly path: Path } | { readonly value: AttributeValue } | { readonly problem: string };
 
 export const COMPARATORS: readonly Comparator[] = ["=", "<>", "<", "<=", ">", ">="];
 
 const OPERATORS: ReadonlySet<string> = new Set([...COMPARATORS, "BETWEEN", "IN", "AND", "OR", "NOT", "+", "-"]);
 
-/** With the number of their operands. */
+/** The functions of conditions, each with its number of operands. */
 const CONDITION_FUNCTIONS = new Map([
   ["attribute_exists", 1],
   ["attribute_not_exists", 1],
@@ -184,10 +187,10 @@ function sharedSteps(a: Path, b: Path): number {
   return steps;
 }
 
-/** A tree of paths. One without branches is the end of a path. */
+/** A prefix tree of paths, by step. A node without branches is the end of a path. */
 type Branches = Map<string | number, Branches>;
 
-/** False if the path overlaps or conflicts with one of the tree. */
+/** Adds a path to the tree. Returns false if it overlaps or conflicts with a path that is already there. */
 function isAddedTo(root: Branches, path: Path): boolean {
   let branches = root;
   let isNew = false;

@@ -1,4 +1,7 @@
-/** Translates the parameters from before expressions into the same trees. Their names are literal, never paths. */
+/**
+ * Translates DynamoDB's legacy parameters, such as `Expected` and `AttributeUpdates`, into the same trees as
+ * expressions. Their attribute names are literal, never paths.
+ */
 import { echo, invalid, invalidParameter } from "../errors.js";
 import type { JsonObject } from "../json.js";
 import type { ComparisonOperator, ExpressionMembers } from "../members.js";
@@ -12,9 +15,9 @@ type Member<Name extends keyof ExpressionMembers> = NonNullable<ExpressionMember
 
 interface Rule {
   readonly op: Test["op"];
-  /** How many values it takes; absent for one or more. */
+  /** How many values the operator takes; absent if it takes one or more. */
   readonly count?: number;
-  /** Which types they may have; absent for all. */
+  /** Which types the operator's values may have; absent if all are allowed. */
   readonly fits?: (type: ValueType) => boolean;
 }
 
@@ -70,7 +73,7 @@ function comparison(
   checkValues(operator, values);
   const test = { op: RULES[operator].op, operands: [{ path: pathOf(name) }, ...values.map((value) => ({ value }))] };
   if (operator !== "NOT_CONTAINS") return test;
-  // Unlike `NOT contains(…)`, it is false for a missing attribute.
+  // Unlike `NOT contains(…)`, the legacy `NOT_CONTAINS` is false for a missing attribute.
   return { op: "AND", conditions: [comparison(name, "NOT_NULL"), { op: "NOT", conditions: [test] }] };
 }
 

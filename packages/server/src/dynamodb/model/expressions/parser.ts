@@ -13,7 +13,7 @@ import type { Condition, Path, Projection, Update } from "./tree.js";
 
 const TOKEN = /[A-Za-z]\w*|[#:]\w+|\d+|<[=>]|>=|[^ \t\r\n]/gu;
 const WORD = /^[A-Za-z]/;
-/** These are a syntax error in the place of a name. */
+/** The keywords that give a syntax error where a name is expected. Other reserved words get an error of their own. */
 const KEYWORD = /^(?:AND|OR|NOT|BETWEEN|IN|SET|ADD|DELETE)$/i;
 const SECTIONS = ["SET", "REMOVE", "ADD", "DELETE"] as const;
 
@@ -49,9 +49,9 @@ interface ParsedAction {
 
 class Parser extends Grammar {
   private readonly problems: (string | undefined)[] = [];
-  /** What to say of the first placeholder that the request does not define. */
+  /** The error message for the first placeholder that the request does not define. */
   private notDefined: string | undefined;
-  /** What the latest pair of parentheses enclosed. */
+  /** The content of the latest pair of parentheses, by which redundant ones such as `((a))` are detected. */
   private lastEnclosed: Syntax | undefined;
 
   constructor(
@@ -62,7 +62,8 @@ class Parser extends Grammar {
   }
 
   unexpected(): DynamoError {
-    // Where there is no token before or after, the excerpt runs to that end of the source, with its blanks.
+    // The message quotes the tokens before and after the wrong one. Where there is none, the excerpt runs to that end
+    // of the source, including its blanks.
     const next = this.tokens[this.at + 1];
     const near = this.source.slice(this.tokens[this.at - 1]?.start, next && next.start + next.text.length);
     return invalid(`Syntax error; token: "${this.peek() || "<EOF>"}", near: "${near}"`);
@@ -76,7 +77,9 @@ class Parser extends Grammar {
     return parsed;
   }
 
-  /** Returns what was checked, unless it has too many operators. Amazon counts them last. */
+  /**
+   * Returns `checked`, unless the expression has too many operators. Amazon reports that only after all other errors.
+   */
   counted<T>(checked: T): T {
     if (this.operators <= EXPRESSION_OPERATORS_MAX) return checked;
     throw invalid(`The expression contains too many operators; operator count: ${this.operators}`);

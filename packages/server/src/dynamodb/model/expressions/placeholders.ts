@@ -1,4 +1,7 @@
-/** The `#names` and `:values` of a request: checked once, handed out to its expressions, and all used in the end. */
+/**
+ * The placeholders of a request, `#names` and `:values`. They are validated once and then looked up by its expressions,
+ * and each must have been used by the end.
+ */
 import { echo, invalid, rewording } from "../errors.js";
 import { type JsonObject, own } from "../json.js";
 import { PLACEHOLDER_BYTES_MAX, SUBSTITUTIONS_BYTES_MAX } from "../limits.js";

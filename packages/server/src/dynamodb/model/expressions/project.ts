@@ -2,7 +2,10 @@
 import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
 import { byStep, childOf, type Path, type Projection } from "./tree.js";
 
-/** Nested paths keep their shape, and chosen elements of a list close up. If no path exists, the result is `{}`. */
+/**
+ * Returns only these paths of the item. Nested paths keep their nesting, and the chosen elements of a list are
+ * renumbered without gaps. If none of the paths exists, the result is `{}`.
+ */
 export function project(paths: Projection, item: Item): Item {
   return pick({ M: item }, paths, 0)?.M ?? {};
 }

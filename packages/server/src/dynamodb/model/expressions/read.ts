@@ -1,4 +1,7 @@
-/** The one entrance to expressions: from the members of a request to its trees. All errors come before any table is read. */
+/**
+ * The only entry point for expressions: parses a request's fields into trees. All their errors are reported before any
+ * table is read.
+ */
 import { invalid, rewording } from "../errors.js";
 import { EXPRESSION_BYTES_MAX } from "../limits.js";
 import type { ExpressionMembers } from "../members.js";
@@ -13,13 +16,16 @@ export interface Expressions {
   readonly update: Update | undefined;
   readonly projection: Projection | undefined;
   readonly filter: Condition | undefined;
-  /** A Query always has one. */
+  /** The key condition, which a Query always has. */
   readonly keyCondition: KeyCondition | undefined;
 }
 
 type ExpressionName = keyof ExpressionMembers & `${string}Expression`;
 
-/** The members of each kind of request, in the order in which messages list them. */
+/**
+ * The fields that each kind of request may have, as expressions and as legacy (`older`) parameters, in the order in
+ * which error messages list them.
+ */
 const KINDS = {
   condition: { expressions: ["ConditionExpression"], older: ["Expected", "ConditionalOperator"] },
   update: {
@@ -37,10 +43,10 @@ const KINDS = {
   },
 } satisfies Record<string, { expressions: ExpressionName[]; older: (keyof ExpressionMembers)[] }>;
 
-/** Names the group of `members.ts` that the request was read with: "update" for `UPDATE_MEMBERS`. */
+/** Says which group of fields from members.ts the request was read with, such as "update" for `UPDATE_MEMBERS`. */
 export type RequestKind = keyof typeof KINDS;
 
-/** Parses and checks the request's expressions, or its older parameters. Throws a ValidationException. */
+/** Parses and checks the request's expressions, or its legacy parameters. Throws a ValidationException. */
 export function readExpressions(request: ExpressionMembers, kind: RequestKind): Expressions {
   const hasExpressions = checkCombination(request, kind);
   const { KeyConditions, KeyConditionExpression } = request;
@@ -86,13 +92,14 @@ function withinBounds(name: ExpressionName, source: string): string {
   throw invalid(`Expression size has exceeded the maximum allowed size;${size}`);
 }
 
-/** Throws if the request mixes expressions and older parameters. Returns whether it has an expression. */
+/** Throws if the request mixes expressions and legacy parameters. Returns whether it has an expression. */
 export function checkCombination(request: ExpressionMembers, kind: RequestKind): boolean {
   const { expressions, older } = KINDS[kind];
   const isGiven = (name: keyof ExpressionMembers): boolean => request[name] !== undefined;
   const given = expressions.filter(isGiven);
   if (given.length > 0) {
-    // `KeyConditions` outlived the other older parameters, and may stand beside all expressions but its successor.
+    // Unlike the other legacy parameters, `KeyConditions` may be combined with expressions, except with its own
+    // replacement, `KeyConditionExpression`.
     const mixed = older.filter(
       (name) => isGiven(name) && (name !== "KeyConditions" || isGiven("KeyConditionExpression")),
     );

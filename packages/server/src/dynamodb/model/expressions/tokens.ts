@@ -3,12 +3,12 @@ import type { DynamoError } from "../errors.js";
 import { EXPRESSION_OPERATORS_MAX } from "../limits.js";
 
 export interface Token {
-  /** Empty at the end of the source. */
+  /** The token's text. It is empty for the end of the source. */
   readonly text: string;
   readonly start: number;
 }
 
-/** Parsers call themselves for each parenthesis and each NOT, and this many fit on the stack. */
+/** The limit on nesting. Parsers recurse for each parenthesis and each NOT, and this many levels fit on the stack. */
 const DEPTH_MAX = EXPRESSION_OPERATORS_MAX + 20;
 
 export abstract class Tokens {
@@ -16,7 +16,10 @@ export abstract class Tokens {
   protected at = 0;
   private depth = 0;
 
-  /** @param pattern A global expression for one token. What it passes over, or captures in its first group, is left out. */
+  /**
+   * @param pattern A global regular expression that matches one token. Text that it skips, or captures in its first
+   * group, is left out.
+   */
   constructor(
     protected readonly source: string,
     pattern: RegExp,
@@ -27,7 +30,7 @@ export abstract class Tokens {
     }
   }
 
-  /** The error for the next token. */
+  /** The syntax error to throw if the next token is not allowed where it stands. */
   abstract unexpected(): DynamoError;
 
   /** The text of the next token, or of a later one. Empty at the end. */
@@ -78,7 +81,7 @@ export abstract class Tokens {
     return parsed;
   }
 
-  /** Parses something that may contain itself, within a depth that the stack can bear. */
+  /** Runs a recursive step of the parser, and throws if the nesting gets too deep for the stack. */
   nested<T>(parse: () => T): T {
     if (++this.depth > DEPTH_MAX) throw this.unexpected();
     const parsed = parse();

@@ -8,7 +8,10 @@ export type Operand = { readonly path: Path } | { readonly value: AttributeValue
 
 export type Comparator = "=" | "<>" | "<" | "<=" | ">" | ">=";
 
-/** The first operand is what is tested, and the others are what it is tested against. */
+/**
+ * A comparison or a function in a condition. The first operand is what is tested, and the others are what it is tested
+ * against.
+ */
 export interface Test {
   readonly op:
     | Comparator
@@ -22,7 +25,7 @@ export interface Test {
   readonly operands: readonly Operand[];
 }
 
-/** NOT has one condition. */
+/** A logical combination of conditions. NOT has exactly one. */
 export interface Junction {
   readonly op: "AND" | "OR" | "NOT";
   readonly conditions: readonly Condition[];
@@ -39,20 +42,20 @@ export type Term =
 export type Action =
   | { readonly op: "SET"; readonly path: Path; readonly term: Term }
   | { readonly op: "REMOVE"; readonly path: Path }
-  /** `older`: from `AttributeUpdates`, whose errors have other words. */
+  /** `older` marks an action from the legacy `AttributeUpdates`, whose errors Amazon words differently. */
   | { readonly op: "ADD" | "DELETE"; readonly path: Path; readonly value: AttributeValue; readonly older?: true };
 
-/** No two of its paths overlap. */
+/** The actions of an update expression. No two of their paths overlap. */
 export type Update = readonly Action[];
 
-/** No two of its paths overlap. */
+/** The paths of a projection expression. No two of them overlap. */
 export type Projection = readonly Path[];
 
 /** One comparison of a key condition, with the attribute on the left. */
 export interface KeyTerm {
   readonly name: string;
   readonly operator: Exclude<Comparator, "<>"> | "BETWEEN" | "begins_with";
-  /** Two for BETWEEN, else one. */
+  /** The values to compare with: two for BETWEEN, and otherwise one. */
   readonly values: readonly AttributeValue[];
 }
 

@@ -1,4 +1,6 @@
-/** Applies an update to an item. Every right side and every index of a list means the item as it was before. */
+/**
+ * Applies an update to an item. Every right side and every list index refers to the item as it was before the update.
+ */
 import { type DynamoError, invalid } from "../errors.js";
 import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "../limits.js";
 import { sortMembers } from "../values/compare.js";
@@ -8,7 +10,7 @@ import { isSetType, membersOf, setAttribute, typeOf } from "../values/value.js";
 import type { AttributeValue, Item } from "../values/value.js";
 import { type Action, byStep, childOf, type Path, type Term, type Update, valueAt } from "./tree.js";
 
-/** What a path holds afterwards. */
+/** The value that a path has after the update; undefined if it is removed. */
 interface Edit {
   readonly path: Path;
   readonly value: AttributeValue | undefined;
@@ -21,7 +23,10 @@ const wrongType = (): DynamoError => invalid("An operand in the update expressio
 /** The paths that `UPDATED_OLD` and `UPDATED_NEW` project. */
 export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
 
-/** The value that the action brings, or any value of its result's type. Undefined if only the item can tell the type. */
+/**
+ * A value that shows the type which the action writes: its literal value, or a made-up one of the result's type.
+ * Undefined if that type depends on the stored item.
+ */
 export function sampleOf(action: Action): AttributeValue | undefined {
   if (action.op !== "SET") return action.op === "REMOVE" ? undefined : action.value;
   const { term } = action;
@@ -30,7 +35,10 @@ export function sampleOf(action: Action): AttributeValue | undefined {
   return term.op === "list_append" ? { L: [] } : { N: "0" };
 }
 
-/** The size of the names that an update writes, and of the values that it brings for them, at each use. */
+/**
+ * The size of the attribute names that an update writes, plus that of its literal values. A value that is used several
+ * times counts each time.
+ */
 export function broughtBytes(update: Update): number {
   const inTerm = (term: Term): number =>
     "op" in term ? inTerm(term.left) + inTerm(term.right) : "value" in term ? valueSize(term.value) : 0;
@@ -123,7 +131,10 @@ function edited(parent: AttributeValue | undefined, edits: readonly Edit[], dept
   return { M: map };
 }
 
-/** What is set past the end is appended, in the order of the indexes. */
+/**
+ * A copy of a list with these elements replaced or removed. Elements that are set past its end are appended, in the
+ * order of their indexes.
+ */
 function editedList(
   before: readonly AttributeValue[],
   children: ReadonlyMap<string | number, AttributeValue | undefined>,

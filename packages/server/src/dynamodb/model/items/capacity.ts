@@ -11,7 +11,7 @@ import { keyOf } from "./keys.js";
 /** What `ReturnConsumedCapacity` asks for. */
 export type Metering = "INDEXES" | "TOTAL" | "NONE" | undefined;
 
-/** The units of one table, by where they were used. */
+/** The capacity units that a request has consumed in one table: those of the table itself, and those of each index. */
 export interface Usage {
   readonly table: number;
   readonly indexes: readonly { readonly name: string; readonly isGlobal: boolean; readonly units: number }[];
@@ -39,7 +39,7 @@ export function sumOf(usages: readonly Usage[]): Usage {
   return { table: usages.reduce((sum, { table }) => sum + table, 0), indexes: [...indexes.values()] };
 }
 
-/** Of a write that replaces `before` by `after`. */
+/** The capacity that a write consumes, in the table and its indexes, if it replaces `before` by `after`. */
 export function writeUsage(
   tableKey: KeySchema,
   indexes: readonly Index[],
@@ -58,15 +58,17 @@ export function writeUsage(
   return sumOf([unitsOf(writeUnits(before, after)), ...ofIndexes]);
 }
 
-/** Twenty indexes may each hold the whole item. */
+/** An item's size, cached because each of twenty indexes may hold the whole item. */
 const sizeOf = remembered(itemSize);
 
-/** The largest of the items counts. */
+/** The write units for replacing one item by another. Amazon charges for the largest of them. */
 function writeUnits(...items: readonly (Item | undefined)[]): number {
   return Math.max(1, ...items.map((item) => Math.ceil(sizeOf(item ?? {}) / WRITE_UNIT_BYTES)));
 }
 
-/** The member `ConsumedCapacity`, if it was asked for. Only transactions say of which `kind` the units are. */
+/**
+ * The response's field `ConsumedCapacity`, if it was asked for. Only transactions say of which `kind` the units are.
+ */
 export function consumedCapacity(
   metering: Metering,
   tableName: string,
@@ -87,7 +89,7 @@ export function consumedCapacity(
   };
 }
 
-/** The same for a request over several tables: a list with one entry for each. */
+/** The `ConsumedCapacity` of a request over several tables: a list with one entry for each. */
 export function consumedByTable(
   metering: Metering,
   usages: readonly (readonly [tableName: string, usage: Usage | undefined])[],

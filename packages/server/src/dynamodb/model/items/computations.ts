@@ -1,4 +1,7 @@
-/** The merge of the versions of an available table's item. A worker process does it if they are large. */
+/**
+ * The merge of the concurrent versions of an item in an eventually consistent table. It runs in a worker process if
+ * they are large.
+ */
 import { ok, type Computation, type Sibling } from "@kvorum/core";
 import { merged } from "./merging.js";
 import { weightOf } from "./outline.js";
@@ -7,7 +10,10 @@ interface Versions {
   readonly versions: readonly Sibling[];
 }
 
-/** A merge compares each version with each other one. */
+/**
+ * Estimates the cost of merging the versions. It grows faster than their number, because a merge compares each version
+ * with every other.
+ */
 export const weightOfAll = ({ versions }: Versions): number =>
   versions.reduce((sum, { value }) => sum + weightOf(value), 0) * Math.max(1, versions.length / 4);
 

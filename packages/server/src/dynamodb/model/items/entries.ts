@@ -12,7 +12,10 @@ const ROLES = ["hash", "range"] as const;
 
 type Source = "put" | "update" | "result";
 
-/** An item from before the index may have a value that no write could give it now. Such an item is left out. */
+/**
+ * Whether the item belongs in an index: it has all key attributes of that index, with valid values. An item that is
+ * older than the index may have an invalid one, which no write could set now, and is then left out.
+ */
 export function isIndexed(indexKey: KeySchema, item: Item): boolean {
   return ROLES.every((role) =>
     indexKey[role].every(({ name, type }) => {
@@ -22,7 +25,10 @@ export function isIndexed(indexKey: KeySchema, item: Item): boolean {
   );
 }
 
-/** Enough of a stored item for {@link isIndexed}, and for {@link entryOf} unless an index projects all. */
+/**
+ * Parses only as much of a stored item as {@link isIndexed} needs, and as {@link entryOf} needs for an index that does
+ * not project all attributes.
+ */
 export function indexedPartOf(tableKey: KeySchema, indexes: readonly Index[], stored: Uint8Array): Item {
   const projected = indexes.flatMap(({ projection }) => projection.attributes);
   return attributesIn(stored, [...namesOfKeys([{ key: tableKey }, ...indexes]), ...projected]);
@@ -37,8 +43,10 @@ export function entryOf(tableKey: KeySchema, { key, projection }: Index, item: I
 }
 
 /**
- * Throws unless each of these attributes that belongs to an index's key has its type, and a value that a key may have.
- * @param by Chooses the message: "update" for what an update's text shows, "result" for what it has made of the item.
+ * Throws unless each of these attributes that belongs to an index's key has that key's type, and a valid key value.
+ *
+ * @param by Chooses the error's wording: "put" for a whole item, "update" for the values in an update expression, and
+ * "result" for the item that the update has produced.
  */
 export function checkIndexKeys(indexes: readonly Index[], written: Item, by: Source): void {
   for (const index of indexes) {

@@ -3,9 +3,12 @@ import type { Condition } from "../expressions/tree.js";
 import { keyText, keyValueOf } from "../values/keys.js";
 import { attributeOf, type Item } from "../values/value.js";
 
-/** Amazon ignores an earlier time: it is more likely a mistake, such as a duration, than a wish. */
+/**
+ * An expiry time that is more than five years in the past is ignored, as at Amazon. It is more likely a mistake, such
+ * as a duration, than a real time.
+ */
 const IGNORED_AFTER_SECONDS = 5 * 365.25 * 86_400;
-/** The first part of every key in the index, so that one range holds all that has expired. */
+/** The constant first part of every key in the expiry index, so that all expired items lie in one range. */
 const ALL = "ttl";
 
 export const expiryIndexId = (attribute: string): string => `ttl ${attribute}`;
@@ -15,19 +18,19 @@ export function expiryKeyOf(attribute: string, item: Item): string[] | undefined
   return value?.N === undefined ? undefined : [ALL, keyText(value)];
 }
 
-/** The time in a key of the index, in milliseconds since the epoch. */
+/** The expiry time in a key of the expiry index, in milliseconds since the epoch. */
 export function expiryMsOf([, time = ""]: readonly string[]): number {
   return Number(keyValueOf(time, "N").N) * 1000;
 }
 
 export interface Expired {
-  /** Of the index. */
+  /** The range of the expiry index that holds the expired items. */
   readonly range: { readonly equal: readonly string[]; readonly start: string; readonly end: string };
-  /** For the delete, since the item may get another time after it was found. */
+  /** The condition for deleting an expired item, because its expiry time may be changed after it was found. */
   readonly condition: Condition;
 }
 
-/** The same rule as {@link expiredAt}, for an item at hand. */
+/** Whether this item has expired, by the same rule that {@link expiredAt} uses for the index. */
 export function hasExpired(attribute: string, item: Item, nowMs: number): boolean {
   const age = Math.floor(nowMs / 1000) - Number(attributeOf(item, attribute)?.N);
   return age >= 0 && age <= IGNORED_AFTER_SECONDS;

@@ -12,10 +12,13 @@ import { merged } from "./merging.js";
 import { attributeReader, attributesIn } from "./outline.js";
 import { ITEM_TYPE } from "./stored.js";
 
-/** A local index is made with its table and ends with it, so its name is enough. */
+/**
+ * The ID under which the node stores an index. For a local index the name is enough, because it is created and deleted
+ * with its table, so no other can reuse the name.
+ */
 export const indexIdOf = (index: Index): string => (isGlobal(index) ? index.id : `local ${index.name}`);
 
-/** Undefined if the index leaves the item out. */
+/** The item's key in an index, as sortable texts. Undefined if the index leaves the item out. */
 export function indexKeyOf(schema: KeySchema, item: Item): string[] | undefined {
   if (!isIndexed(schema, item)) return undefined;
   const parts: string[] = [];
@@ -29,7 +32,10 @@ export const indexDefinitionsOf = (table: Table | undefined): readonly IndexDefi
 
 const listOf = <Key>(indexKey: Key | undefined): Key[] => (indexKey === undefined ? [] : [indexKey]);
 
-/** All indexes of a table get the same bytes in a row. */
+/**
+ * The key attributes of the last item that was parsed. The node passes the same bytes to each index of a table in turn,
+ * so they are parsed only once.
+ */
 let last: { readonly table: Table; readonly stored: Uint8Array; readonly item: Item } | undefined;
 
 const definitionsOf = remembered((table: Table): IndexDefinition[] => {
@@ -64,7 +70,10 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
   ];
 });
 
-/** Whether the merge can have a place in an index that no version has. Equal numbers can add up to another. */
+/**
+ * Whether the merge of the versions can have an index key that none of them has. That is possible if their key
+ * attributes differ, and for any number: two equal numbers may be concurrent increments, which the merge adds up.
+ */
 function mayMove(versions: readonly Sibling[], names: readonly string[]): boolean {
   const items = versions.filter(({ deleted }) => !deleted).map(({ value }) => attributesIn(value, names));
   return names.some((name) => {

@@ -1,4 +1,7 @@
-/** The key of an item: checks it against its table's schema, and turns it into the names of a record. */
+/**
+ * The primary key of an item: checks it against its table's schema, and turns it into the key and sort key under which
+ * the item is stored.
+ */
 import { invalid, itemMismatch, SchemaMismatch } from "../errors.js";
 import type { Path } from "../expressions/tree.js";
 import type { Table } from "../table.js";
@@ -22,7 +25,7 @@ export function checkKey(schema: KeySchema, key: Item): void {
   checkValues(schema, key);
 }
 
-/** The same for a whole item, whose errors have other words. */
+/** Like {@link checkKey}, for a whole item, which may have other attributes. Amazon words these errors differently. */
 export function checkKeyIn(schema: KeySchema, item: Item): void {
   for (const { name, type } of attributesOf(schema)) {
     const value = attributeOf(item, name);
@@ -70,8 +73,8 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
 }
 
 /**
- * The same for values that a person has typed: numbers in any notation, and bytes in base64. The sort key stays open
- * if the table has one and none is given.
+ * Like {@link namesOfKey}, for key values that a person has typed: numbers in any notation, and bytes in base64. If the
+ * table has a sort key and none is given, it stays undefined.
  */
 export function namesOfTyped(
   { hash, range }: KeySchema,

@@ -1,4 +1,7 @@
-/** The writes of an available table's item, as functions on its versions. design/formats/items.md has the bytes. */
+/**
+ * The writes of an item in an eventually consistent (`available`) table, as functions that run on its versions at an
+ * owner. design/formats/items.md describes their encoding.
+ */
 import { applyAnswers, asExpiring, conflictStory, countingOf, ok, racedAmong } from "@kvorum/core";
 import type {
   FunctionInput,
@@ -45,7 +48,9 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
     } catch (error) {
       return refusalOf(error);
     }
-    // Where the item shows what no version has, that is stored first. Otherwise concurrent edits of it would have no common start.
+    // The update changes a value that the merge has computed, and that no version holds, such as a blended set. That
+    // merged item is first stored as a write of its own. Otherwise concurrent edits of it would have no common
+    // ancestor.
     if (!input.isPrepared && shown.bytes !== undefined && changesMadeUp(rules.update ?? [], shown)) {
       const settled = versionsOfWrite(hashing, input, rules, shown, shown.bytes, []);
       return ok({ versions: settled.map(asTouch), isPreparation: true, mayDiscard: true });
@@ -62,7 +67,10 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
   read: (reader) => ({ rules: reader.blob(), given: reader.blob(), needsItem: reader.u8() !== 0 }),
 };
 
-/** Stores the merge of versions that leave nothing to decide, so that they leave the inbox. The argument is the bucket. */
+/**
+ * Stores the merge of an item's versions if it has no conflicts, so that the item leaves the conflict inbox. The
+ * argument is the bucket's name.
+ */
 export const STORE_MERGE: VersionsFunction<string> = {
   name: "store-merge",
   weightOf: (input) => SHOW_ITEM.weightOf(input),
@@ -83,7 +91,10 @@ export function hasOnlyValues(bucket: string, state: KeyState): boolean {
 
 const asTouch = (version: NewVersion): NewVersion => ({ ...version, isTouch: true });
 
-/** No answer is kept, so a retry is shown the item of now, at the least cost. It gets no result if it asks for old values. */
+/**
+ * The result for a retry whose first attempt has taken effect. That attempt's result is not stored, so the retry gets
+ * the current item's values, and the minimum capacity. If it asks for old values, it gets no result.
+ */
 function repeated(rules: WriteRules, { bytes }: Merged): Made {
   if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") return { versions: [] };
   const attributes = returned(rules, undefined, bytes && decodeItem(bytes));
@@ -91,8 +102,9 @@ function repeated(rules: WriteRules, { bytes }: Merged): Made {
 }
 
 /**
- * A delete leaves its tombstone unless a quorum knows no item: the other side of a split may have one. A retry leaves it
- * too, so that an earlier attempt that arrives late deletes no later item.
+ * The versions that a write stores if it leaves no item. A delete writes a tombstone unless a quorum has found no item,
+ * because the other side of a network partition may have one. A retry always writes it, so that an earlier attempt
+ * which arrives late is recognized, and does not delete a later item.
  */
 function deletion(
   { versions, isFromQuorum, attempt, operation }: FunctionInput<Merging>,
@@ -122,12 +134,16 @@ function changesMadeUp(update: Update, { blended = [], overflowed = [] }: Merged
   );
 }
 
-/** Whether an action names the value that is in question, or a map around it. */
+/** Whether an action of the update names the conflict's path, or a map that contains it. */
 function reaches(update: Update, { steps }: OpenPath): boolean {
   return update.some(({ path }) => path.every((name, at) => name === steps[2 * at]));
 }
 
-/** An update leaves open the conflicts in what it does not assign, and a delete that it has raced. `value` has the actions that are `applied`. */
+/**
+ * The versions that store a write's result `value`, which includes the actions in `applied`. A put resolves all
+ * conflicts. An update keeps the conflicts at paths that it does not assign, and keeps a concurrent delete as a
+ * sibling.
+ */
 function versionsOfWrite(
   hashing: Hashing,
   input: FunctionInput<Merging>,
@@ -143,7 +159,8 @@ function versionsOfWrite(
     .filter((question) => !reaches(update, question))
     .map((question) => ({ ...question, value: question.candidates.at(-1)?.value }));
   const own = kept.length === 0 ? value : encodeItem(applyAnswers(decodeItem(value) as Json, kept) as Item);
-  // A blended set has the changes of all its candidates.
+  // An update of a blended set resolves its conflict, because that set already has the changes of all conflicting
+  // values.
   const decides = (question: OpenPath): boolean =>
     blended.some(({ path }) => path === question.path) && reaches(update, question);
   const made = versionsAfter(hashing, versions, own, applied, applied.length > 0 ? countingOf(input) : {}, decides);

@@ -1,4 +1,7 @@
-/** The item that SDKs see of concurrent versions in an available table: merged by attribute, and the newest where they conflict. */
+/**
+ * The item that SDKs see if an eventually consistent table has concurrent versions of it: merged attribute by
+ * attribute, with the newest value where they conflict.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { besideConflicts, compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader } from "@kvorum/core";
 import type { Counting, NewVersion } from "@kvorum/core";
@@ -10,22 +13,31 @@ import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
 import { meaningOf } from "./update-meaning.js";
 import type { WriteRules } from "./write.js";
 
-/** Of an available table's bucket. So the conflict inbox merges as the API does. */
+/**
+ * The merge rules of an eventually consistent table's bucket. With these, the conflict inbox merges items in the same
+ * way as this API.
+ */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
 
 export interface Merged {
-  /** Undefined if there is no item. */
+  /** The merged item's stored JSON; undefined if there is no item. */
   readonly bytes: Uint8Array | undefined;
-  /** The attributes in which versions conflict. */
+  /** The names of the attributes in which versions conflict. */
   readonly open: readonly string[];
-  /** The conflicts at which the item has a set that is no candidate. */
+  /**
+   * The conflicts for which the item shows a *blended* set: one that `emptiedSet` has computed, and that is none of the
+   * conflicting values.
+   */
   readonly blended?: readonly OpenPath[];
-  /** The attributes in which a sum has left the range of numbers. The item has those of the newest version. */
+  /**
+   * The attributes whose merged sum is outside DynamoDB's range of numbers. For these, the item has the newest
+   * version's values.
+   */
   readonly overflowed?: readonly string[];
 }
 
 const SET_TYPES = ["SS", "NS", "BS"] as const;
-/** A merge may be larger than any write could make it. */
+/** No size limit applies when a merged item is read, because it may be larger than any write could make it. */
 const UNLIMITED = new Allowance(Infinity);
 const NONE: readonly never[] = [];
 
@@ -69,8 +81,9 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
 }
 
 /**
- * A set goes with its last member, which is in conflict with the members that others have added. These stay. The deleted
- * ones stay too if the versions no longer tell which they were.
+ * The value to show if one writer has emptied a set while others have added to it. Deleting a set's last member removes
+ * the attribute, which conflicts with those additions. The result has the added members. It also has the deleted ones
+ * if the ancestor is unknown, because they cannot be told apart then.
  */
 function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json } | undefined {
   const membersIn = (value: Json | undefined, type: SetType): readonly string[] | undefined => {
@@ -85,12 +98,18 @@ function emptiedSet({ ancestor, candidates }: OpenPath): { readonly value: Json 
   return { value: { [type]: [...members].filter((member) => !deleted.has(member)) } };
 }
 
-/** A merged or decided item as it must be stored: a merged set may be unsorted, or empty. Throws if it is no item. */
+/**
+ * Brings a merged or resolved item into the canonical form in which it must be stored: a merged set may be unsorted, or
+ * empty. Throws if the bytes are not a valid item.
+ */
 export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
   return encodeItem(readItem(withoutEmptied(decodeItem(bytes)), UNLIMITED));
 }
 
-/** A set may have lost its members. And the inbox shows `S` in `{"S":"a"}` as a field, which a person may remove. */
+/**
+ * Whether an attribute has lost its content, and must be removed. A merge may leave a set without members. A value may
+ * also become `{}`, because the inbox shows the `S` in `{"S":"a"}` as a field, which a person may remove.
+ */
 function isEmptied(value: AttributeValue): boolean {
   return membersOf(value)?.length === 0 || isDeepStrictEqual(value, {});
 }
@@ -101,8 +120,9 @@ function withoutEmptied(item: Item): Item {
 }
 
 /**
- * The versions of a write that replaces these. `update`: the actions that have made `value`. It decides the conflicts in what those
- * assign or remove, and the ones that `decides` names.
+ * The new versions for a write that replaces `replaced` by `value`, which the actions in `update` have produced. The
+ * write resolves the conflicts at the paths that those actions assign or remove, and those for which `decides` returns
+ * true. Other conflicts are kept.
  */
 export function versionsAfter(
   { text, keyedHash }: Hashing,
@@ -112,7 +132,7 @@ export function versionsAfter(
   counting: Counting,
   decides: (question: OpenPath) => boolean = () => false,
 ): NewVersion[] {
-  // Behind a delete, the writer has seen no item, even if older versions have one.
+  // If the newest version is a delete, the writer has seen no item, even if older versions have one.
   const seen = newestOf(replaced)?.deleted === true ? NONE : replaced;
   let before: Item | undefined;
   const has = (path: Path): boolean =>
@@ -131,7 +151,10 @@ export function versionsAfter(
   return besideConflicts(seen, { value, contentType: ITEM_TYPE }, ITEM_RULES, options);
 }
 
-/** Whether the write means the same if it takes the item for absent, and is merged with it later. */
+/**
+ * Whether the write can run without reading the item: it means the same if it treats the item as absent, and is merged
+ * with the item later.
+ */
 export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
   const isAddition = (action: Action): boolean =>
     action.op === "ADD" || (action.op === "SET" && "value" in action.term);

@@ -1,6 +1,6 @@
 /**
- * What can be told of a stored item without building it. An item may have 200,000 values, and parsing it takes several
- * times longer than going through its text. This relies on the stored JSON having no blanks.
+ * Reads attributes and sizes from a stored item without parsing all of it. An item may have 200,000 values, and parsing
+ * it takes several times longer than scanning its text. This relies on the stored JSON having no whitespace.
  */
 import { equalItems } from "../values/compare.js";
 import { numberSize } from "../values/number.js";
@@ -15,15 +15,21 @@ const CLOSE_LIST = 0x5d;
 const COMMA = 0x2c;
 const LETTER_N = 0x4e;
 const LETTER_S = 0x53;
-/** A shorter item is parsed at least as quickly. */
+/** Only items from this size on are scanned. Parsing a shorter one is at least as fast. */
 const OUTLINED_FROM_BYTES = 4096;
-/** Behind so many bytes of a string, a native search for its end is quicker than a loop. */
+/**
+ * After this many bytes of a string, the search for its end uses `indexOf`, which is faster than a loop for long
+ * strings.
+ */
 const SEARCHED_FROM_BYTES = 48;
 const QUOTES_COUNTED_MAX = 32 * 1024;
 
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** The cost of parsing this JSON, as the bytes of short values that cost the same. Long strings are nearly free. */
+/**
+ * Estimates the cost of parsing this JSON, in bytes of JSON with only short values that would cost the same. Long
+ * strings are nearly free, so the estimate counts quotes.
+ */
 export function weightOf(json: Uint8Array | undefined): number {
   if (json === undefined || json.length < OUTLINED_FROM_BYTES) return json?.length ?? 0;
   const bytes = bufferOf(json);
@@ -33,12 +39,15 @@ export function weightOf(json: Uint8Array | undefined): number {
   return 2 * quotes + json.length / 32;
 }
 
-/** An item with at least those of these attributes that the stored one has. */
+/** Reads these attributes of a stored item, as far as it has them. The result may have other attributes too. */
 export function attributesIn(stored: Uint8Array, names: readonly string[]): Item {
   return stored.length < OUTLINED_FROM_BYTES ? decodeItem(stored) : attributeReader(names)(stored);
 }
 
-/** For many items. It parses only these attributes, and stops at the last of them. */
+/**
+ * Returns a function that reads these attributes from stored items, for use on many. It parses only these attributes,
+ * and stops when it has found all.
+ */
 export function attributeReader(names: readonly string[]): (stored: Uint8Array) => Item {
   const sought = [...new Set(names)].map((name) => ({ name, quoted: Buffer.from(JSON.stringify(name)) }));
   const byLength: (typeof sought)[] = [];
@@ -60,7 +69,10 @@ export function attributeReader(names: readonly string[]): (stored: Uint8Array) 
   };
 }
 
-/** Most keys are strings or numbers without an escape, which need no parser. */
+/**
+ * Parses the attribute value between these offsets. Most key attributes are strings or numbers without an escape, which
+ * are sliced out without `JSON.parse`.
+ */
 function valueAt(bytes: Buffer, from: number, to: number): AttributeValue {
   const type = bytes[from + '{"'.length];
   const start = from + '{"S":"'.length;
@@ -76,7 +88,7 @@ function isAt(bytes: Uint8Array, from: number, part: Uint8Array): boolean {
   return true;
 }
 
-/** Behind the string whose opening quote is at `from`. */
+/** The offset just after the string whose opening quote is at `from`. */
 function endOfString(bytes: Uint8Array, from: number): number {
   let at = from + 1;
   for (let searchAt = at + SEARCHED_FROM_BYTES; at < bytes.length && bytes[at] !== QUOTE;) {
@@ -89,7 +101,7 @@ function endOfString(bytes: Uint8Array, from: number): number {
   return at + 1;
 }
 
-/** Behind the value whose opening brace is at `from`. */
+/** The offset just after the object whose opening brace is at `from`. */
 function endOfValue(bytes: Uint8Array, from: number): number {
   let at = from + 1;
   for (let depth = 1; depth > 0 && at < bytes.length;) {
@@ -101,7 +113,10 @@ function endOfValue(bytes: Uint8Array, from: number): number {
   return at;
 }
 
-/** Whether two stored items are equal. Attributes may be in another order, but then the same bytes occur equally often. */
+/**
+ * Whether two stored items are equal, whatever the order of their attributes. Reordering does not change how often each
+ * byte occurs, so the items are parsed only if those counts agree.
+ */
 export function equalStored(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   if (a === undefined || b === undefined || a.length !== b.length) return a === b;
   if (Buffer.compare(a, b) === 0) return true;
@@ -114,14 +129,17 @@ export function equalStored(a: Uint8Array | undefined, b: Uint8Array | undefined
   return surplus.every((count) => count === 0) && equalItems(decodeItem(a), decodeItem(b));
 }
 
-/** The `itemSize` of the item; 0 without one. */
+/** The `itemSize` of a stored item, computed without parsing it; 0 if there is no item. */
 export function storedSize(stored: Uint8Array | undefined): number {
   return stored === undefined ? 0 : new Measure(bufferOf(stored)).parts("item");
 }
 
-/** Each method passes what it measures. */
+/**
+ * Computes an item's size by Amazon's rules in one pass over its JSON. Each method moves the read position past what it
+ * measures.
+ */
 class Measure {
-  /** One character for each byte. */
+  /** The JSON as Latin-1, which has one character for each byte, so that offsets are the same in both. */
   readonly #text: string;
   #at = 0;
 
@@ -129,7 +147,10 @@ class Measure {
     this.#text = bytes.toString("latin1");
   }
 
-  /** `kind`: "item", "M", "L", or the type of a set's members. */
+  /**
+   * The total size of the entries of the object or array at the read position. `kind` says what that is: "item", "M",
+   * "L", or for a set the type of its members.
+   */
   parts(kind: string): number {
     const { bytes } = this;
     let size = 0;

@@ -1,27 +1,34 @@
-/** Tells an update's assignments, which decide conflicts, from its edits, which reach every candidate (I928). */
+/**
+ * Tells an update's assignments from its relative edits, such as increments. An assignment resolves a conflict at its
+ * path, whereas an edit is applied to every conflicting value (I928).
+ */
 import type { PathStep } from "@kvorum/core";
 import { type Action, isSamePath, type Path, type Term, type Update } from "../expressions/tree.js";
 
-/** Steps lead through the item's JSON, so they name the types too. */
+/**
+ * What an update means for each path. `steps` lead through the item's JSON, and so include the type tags, as in
+ * `["a", "M", "b", "N"]`.
+ */
 export interface UpdateMeaning {
   /** Whether the update replaces or removes what is at these steps, or something around it. */
   readonly isAssigned: (steps: readonly PathStep[]) => boolean;
-  /** Whether it adds to the number, or edits the list, at exactly these steps. */
+  /** Whether the update adds to the number, or edits the list, at exactly these steps. */
   readonly isIncremented: (steps: readonly PathStep[]) => boolean;
   readonly hasIncrements: boolean;
 }
 
-/** `has`: whether the item had this path before the update. */
+/** Classifies an update's actions. `has` tells whether the item had a path before the update. */
 export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateMeaning {
   const assigned = new Set<string>();
   const incremented = new Set<string>();
   for (const action of update) {
     const { path } = action;
-    // The merge takes no element of a list apart.
+    // A path into a list is cut off at that list, because the merge treats each element as one value.
     const index = path.findIndex((step) => typeof step === "number");
     const steps = (index < 0 ? path : path.slice(0, index)).flatMap((name, at) => (at === 0 ? name : ["M", name]));
     const edit = index < 0 ? editOf(action) : IN_LIST;
-    // The first write assigns a value that does not start empty: a merge would count the start of each writer.
+    // An edit that creates its value from a non-empty default, as in `if_not_exists(n, :ten) + :one`, counts as an
+    // assignment. As an increment, a merge would add that default once for each concurrent writer.
     if (edit === undefined || !(edit.startsEmpty || has(path))) assigned.add(JSON.stringify(steps));
     else if (edit.type !== undefined) incremented.add(JSON.stringify([...steps, edit.type]));
   }
@@ -35,7 +42,10 @@ export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateM
 export const hasIncrement = (update: Update): boolean => update.some((action) => editOf(action)?.type === "N");
 
 interface Edit {
-  /** Undefined for a set, whose members are merged however they were written, and for a value that stays as it is. */
+  /**
+   * Whether a number or a list is edited. Undefined for a set, whose members are merged however they were written, and
+   * for an action that leaves an existing value as it is.
+   */
   readonly type?: "N" | "L";
   /** Whether a missing value counts as zero or as empty. */
   readonly startsEmpty: boolean;
@@ -43,7 +53,10 @@ interface Edit {
 
 const IN_LIST: Edit = { type: "L", startsEmpty: true };
 
-/** Undefined unless the action builds on the value at its own path, as `ADD n :x` and `SET l = list_append(l, :x)` do. */
+/**
+ * Describes an action that builds on the value at its own path, as `ADD n :x` and `SET l = list_append(l, :x)` do.
+ * Undefined for any other action.
+ */
 function editOf(action: Action): Edit | undefined {
   if (action.op === "REMOVE") return undefined;
   if (action.op !== "SET") {

@@ -19,11 +19,14 @@ import { ITEM_TYPE, textOf } from "./stored.js";
 import { applyWrite, conditionFailed, type ItemWrite, type WriteRules, type Written, looksAtItem } from "./write.js";
 
 const NOTHING_TO_TELL = Buffer.from("{}");
-/** The rules of most puts, which need not be printed and parsed each time. */
+/**
+ * The rules of a put without a condition or options. Most puts have these, so their JSON is prepared once, and is not
+ * serialized and parsed each time.
+ */
 const PLAIN_PUT: WriteRules = { action: "put" };
 const PLAIN_PUT_JSON = JSON.stringify(PLAIN_PUT);
 
-/** A write for a worker process, which gets bytes much faster than a tree. */
+/** A write as bytes, for a worker process. Bytes are much faster to send there than a tree of objects. */
 export interface EncodedWrite {
   readonly rules: Uint8Array;
   readonly given: Uint8Array;
@@ -98,7 +101,7 @@ function rulesIn(json: string): WriteRules {
   throw new MalformedError("not the write of an item");
 }
 
-/** The reverse of {@link errorIn}. */
+/** Turns a write's error into a failure that can be sent between nodes. {@link errorIn} turns it back. */
 export function refusalOf(error: unknown): Outcome<never> {
   const isCondition = error instanceof DynamoError && error.type === "ConditionalCheckFailedException";
   return isCondition
@@ -107,7 +110,10 @@ export function refusalOf(error: unknown): Outcome<never> {
 }
 
 const ATTRIBUTES = Buffer.from('{"attributes":');
-/** No item has this text, since "table" is no type. */
+/**
+ * Marks where `usage` begins in a write's result. The item before it cannot contain this text, because "table" is not
+ * an attribute type.
+ */
 const USAGE = ',"usage":{"table":';
 
 export function resultOf({ attributes, usage }: Written): Uint8Array {
@@ -115,7 +121,7 @@ export function resultOf({ attributes, usage }: Written): Uint8Array {
   return Buffer.concat([ATTRIBUTES, attributes, Buffer.from(usage ? `,"usage":${JSON.stringify(usage)}}` : "}")]);
 }
 
-/** The attributes are not parsed. */
+/** Decodes a write's result, the reverse of {@link resultOf}. The attributes stay unparsed JSON. */
 export function writtenIn(result: Uint8Array): Written {
   if (result.length === NOTHING_TO_TELL.length) return {};
   if (!ATTRIBUTES.equals(result.subarray(0, ATTRIBUTES.length))) return JSON.parse(textOf(result)) as Written;
@@ -124,7 +130,7 @@ export function writtenIn(result: Uint8Array): Written {
   return { attributes: result.subarray(ATTRIBUTES.length, end), usage };
 }
 
-/** The error of a write that the function has refused; undefined for any other failure. */
+/** The DynamoDB error for a write that was refused by its condition or its update; undefined for any other failure. */
 export function errorIn({ code, detail }: Failure): DynamoError | undefined {
   if (code === "unpatchable") return invalid(detail);
   if (code !== "condition-failed") return undefined;
@@ -134,7 +140,10 @@ export function errorIn({ code, detail }: Failure): DynamoError | undefined {
 
 const SHOWING = '{"Item":';
 
-/** The JSON of the item that a failed condition shows. A refusal that is repeated from its receipt has words instead. */
+/**
+ * The JSON of the item that a failed condition returns, if it has one. A failure that is replayed from a deduplication
+ * record has only a text message as its detail, and so gives undefined.
+ */
 export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
   return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;
 }

@@ -20,15 +20,15 @@ export type ReturnValues = "NONE" | "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPD
 
 interface Options {
   readonly condition?: Condition | undefined;
-  /** Without it, an update only creates a missing item. */
+  /** The actions of an update. Without any, the update only creates the item if it is missing. */
   readonly update?: Update | undefined;
   readonly returns?: ReturnValues | undefined;
-  /** Whether the error of a failed condition has the item. */
+  /** Whether the error for a failed condition includes the item (`ReturnValuesOnConditionCheckFailure`). */
   readonly showsFailed?: boolean | undefined;
   readonly isMetered?: boolean | undefined;
 }
 
-/** `check` only has its condition, and `expire` is a delete by the service. */
+/** The kinds of write. `check` only tests its condition, and `expire` is the delete of an item whose TTL has passed. */
 type Action = "put" | "update" | "delete" | "check" | "expire";
 
 export type WriteRequest = Options &
@@ -37,14 +37,17 @@ export type WriteRequest = Options &
 /** All that is needed to apply a write, wherever that happens. */
 export interface ItemWrite {
   readonly rules: WriteRules;
-  /** Encoded: the item of a put, else the key. */
+  /** The stored JSON of a put's item. For all other writes, that of the key. */
   readonly given: Uint8Array;
 }
 
-/** Plain JSON. */
+/** What a write does, apart from its item or key. It must be plain JSON, because it is sent between nodes. */
 export interface WriteRules extends Options {
   readonly action: Action;
-  /** Only for a write that has to look at the table's indexes. */
+  /**
+   * The table's key and indexes. Set only if the write needs them: to compute its consumed capacity, or to check an
+   * update against index keys.
+   */
   readonly table?: { readonly key: KeySchema; readonly indexes: readonly Index[] } | undefined;
 }
 
@@ -61,7 +64,10 @@ export interface Written {
 }
 
 export interface Applied {
-  /** The item afterwards. It is the same array as before if the write leaves the item alone. */
+  /**
+   * The item after the write. If the write leaves it unchanged, this is the very same array as before, which callers
+   * test for.
+   */
   readonly stored: Uint8Array | undefined;
   readonly written: Written;
 }
@@ -71,13 +77,16 @@ export const CONDITION_FAILED = "The conditional request failed";
 export const conditionFailed = (item: Item | undefined): DynamoError =>
   new DynamoError("ConditionalCheckFailedException", CONDITION_FAILED, item && { Item: item });
 
-/** `what`: such as "A transaction". */
+/** The error for a feature that an eventually consistent table lacks. `what` names it, such as "A transaction". */
 export const needsConsistency = ({ name }: Table, what: string): DynamoError =>
   invalid(
     `${what} needs a consistent table, but ${name} was created with the tag ${WRITES_TAG}=available, and takes writes that no majority has seen`,
   );
 
-/** Amazon says this before it looks for the table. No item is larger than a `json` that contains it, so few are measured. */
+/**
+ * Rejects an item that is too large, which Amazon does before it looks for the table. An item's size is never above the
+ * length of `json`, the request that contains it, so few items need to be measured.
+ */
 export function checkItemSize(item: Item, json: Uint8Array): void {
   if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX) throw itemTooLarge();
 }
@@ -88,7 +97,9 @@ function storable(item: Item): Uint8Array {
   throw invalid(`${itemTooLarge().message}: with its numbers written out, its JSON is larger than 4 MB`);
 }
 
-/** Throws the errors that do not depend on the stored item. */
+/**
+ * Validates a write against its table, and encodes it. This throws those errors that do not depend on the stored item.
+ */
 export function planWrite(table: Table, request: WriteRequest): PlannedWrite {
   const { action, condition, update, returns, showsFailed, isMetered } = request;
   const indexes = [...table.localIndexes, ...table.globalIndexes];
@@ -118,7 +129,8 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
     if (sample !== undefined) checkIndexKeys(indexes, { [name]: sample }, "update");
   }
   checkKeysAreScalars(table, updatedPaths(update));
-  // Also if the condition fails, or if `if_not_exists` would leave the item small.
+  // An update whose values alone are too large is rejected here, even if its condition would fail, or `if_not_exists`
+  // would leave the item small.
   if (broughtBytes(update.filter(({ op }) => op === "SET")) > ITEM_BYTES_MAX)
     throw new SchemaMismatch(updateTooLarge().message);
 }
@@ -126,7 +138,10 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
 export const looksAtItem = ({ action, condition, returns = "NONE", isMetered }: WriteRules): boolean =>
   action === "update" || condition !== undefined || returns !== "NONE" || isMetered === true;
 
-/** Throws if the condition fails, or if the update does not fit the item. Items are parsed only where that is needed. */
+/**
+ * Computes the result of a write on the `stored` item. Throws if the condition fails, or if the update does not fit the
+ * item. Items are parsed only where that is needed.
+ */
 export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | undefined): Applied {
   const { action, condition, isMetered, table } = rules;
   const before = looksAtItem(rules) && stored !== undefined ? decodeItem(stored) : undefined;

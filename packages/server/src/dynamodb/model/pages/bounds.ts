@@ -8,7 +8,7 @@ import { equalValues } from "../values/compare.js";
 import { keyText, type KeySchema } from "../values/keys.js";
 import { attributeOf, type Item } from "../values/value.js";
 
-/** The first text after `text`. */
+/** The smallest text that sorts after `text`. */
 const after = (text: string): string => `${text}\0`;
 
 export function boundsOf(term: KeyTerm | undefined): Bounds {

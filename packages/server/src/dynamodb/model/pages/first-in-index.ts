@@ -1,4 +1,7 @@
-/** Picks one page of a local index from items that come in any order, in memory for about that page. */
+/**
+ * Picks the first page of a local index from items that arrive in any order. It keeps only about one page of them in
+ * memory.
+ */
 import type { KeyRange } from "../expressions/key-condition.js";
 import { entryOf, isIndexed } from "../items/entries.js";
 import { encodeItem } from "../items/stored.js";
@@ -12,16 +15,19 @@ import { fetchedBytes, neededOf } from "./page.js";
 import type { Selection } from "./selection.js";
 
 interface Candidate {
-  /** The whole item only if the page needs it: a megabyte of entries can belong to gigabytes of items. */
+  /**
+   * The whole item if the page needs it, and otherwise only its index entry, because a megabyte of entries can belong
+   * to gigabytes of items.
+   */
   readonly stored: Uint8Array;
-  /** Its sort key in the index, and that in the table. */
+  /** The item's sort key in the index, followed by its sort key in the table, which breaks ties. */
   readonly place: readonly [KeyValue, KeyValue];
   readonly bytes: number;
 }
 
 export class FirstInIndex {
   #kept: Candidate[] = [];
-  /** The item that fills the page, if one does. */
+  /** The last item of the page, once the items so far fill one. Items that sort after it are not needed. */
   last: Uint8Array | undefined;
 
   constructor(
@@ -30,7 +36,7 @@ export class FirstInIndex {
     private readonly range: KeyRange,
   ) {}
 
-  /** In the order of the query. They fill the page, unless the index has no more. */
+  /** The page's items, in the order of the query. They fill the page, unless the index has no more. */
   get items(): Uint8Array[] {
     return this.#kept.map(({ stored }) => stored);
   }

@@ -13,27 +13,39 @@ import type { Item } from "../values/value.js";
 import type { Selection } from "./selection.js";
 import { pageKeyOf } from "./start-key.js";
 
-/** What an item adds to a page's megabyte beside its entry. Small entries would else fetch gigabytes into one answer. */
+/**
+ * What an item adds to a page's size, in addition to its index entry, if it must be fetched from the table. Without
+ * this, a page of small entries could bring gigabytes of items into one response.
+ */
 export const fetchedBytes = ({ isFetched }: Selection, stored: Uint8Array): number =>
   isFetched ? storedSize(stored) : 0;
 
-/** The item, or only what the index holds if no more is asked for. */
+/** Parses as much of a stored item as the page needs: all of it, or only what the index holds. */
 export function neededOf({ table, index, isFetched }: Selection, stored: Uint8Array): Item {
   const isWhole = index === undefined || isFetched || index.projection.type === "ALL";
   return isWhole ? decodeItem(stored) : indexedPartOf(table.key, [index], stored);
 }
 
 export class Page {
-  /** The JSON of what passed the filter. */
+  /** The JSON of the items that have passed the filter. */
   readonly shown: Uint8Array[] = [];
   #count = 0;
   #last: Uint8Array | undefined;
-  /** The size of the items that were read, by Amazon's rules, without the {@link #unsized}. */
+  /**
+   * The size of the items that were read, by Amazon's rules, apart from those in {@link #unsized}, which are not
+   * measured yet.
+   */
   #bytes = 0;
   #unsized: Uint8Array[] = [];
-  /** An item's JSON is never shorter than its size. So sizes are needed only near the limit, or for the capacity. */
+  /**
+   * The length of the JSON of the unmeasured items, which is an upper bound for their size. So they need to be measured
+   * only near the page's limit, or to report the consumed capacity.
+   */
   #unsizedBytes = 0;
-  /** The part of the size that is charged to the table, and not to the local index. */
+  /**
+   * The part of the page's size that comes from items fetched from the table, and so is charged to the table and not to
+   * the local index.
+   */
   #fetchedBytes = 0;
   #fetchUnits = 0;
   #indexReadBytes = 0;
@@ -65,7 +77,7 @@ export class Page {
     const { table, index, range, filter, projection, isFetched, isWhole, isConsistent } = this.selection;
     this.#last = stored;
     if (index !== undefined) this.#indexReadBytes += Math.max(1024, stored.length);
-    // The scan of a local index reads the whole table.
+    // The scan of a local index reads the whole table, so items that are not in the index are skipped here.
     if (index && !isGlobal(index) && range === undefined && !isIndexed(index.key, this.#keysIn(stored))) return;
     this.#count++;
     if (filter === undefined && projection === undefined && (index === undefined || index.projection.type === "ALL")) {
@@ -90,7 +102,7 @@ export class Page {
     return attributesIn(stored, namesOfKeys([table, index]));
   }
 
-  /** Of the items that were read, by Amazon's rules. */
+  /** The size of all items that were read, by Amazon's rules. */
   get size(): number {
     for (const stored of this.#unsized) this.#bytes += storedSize(stored);
     this.#unsized = [];

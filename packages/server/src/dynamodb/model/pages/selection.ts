@@ -10,10 +10,10 @@ import { checkStartKey } from "./start-key.js";
 
 export interface Asked {
   readonly indexName?: string | undefined;
-  /** Without one, all items are read. */
+  /** Selects the keys of a Query. Without it, all items are read. */
   readonly keyCondition?: KeyCondition | undefined;
   readonly filter?: Condition | undefined;
-  /** Whether the filter was given as `QueryFilter`, which errors then name. */
+  /** Whether the filter was given as the legacy `QueryFilter`, so that errors use that name. */
   readonly isOlder?: boolean | undefined;
   readonly projection?: Projection | undefined;
   /** Whether the caller wants whole items from an index, and not what the index holds. */
@@ -21,9 +21,9 @@ export interface Asked {
   readonly isConsistent: boolean;
   readonly isReverse?: boolean | undefined;
   readonly segment?: { readonly index: number; readonly total: number } | undefined;
-  /** How many items are read, whether they pass the filter or not. */
+  /** The most items to read, whether they pass the filter or not. */
   readonly limit?: number | undefined;
-  /** What is left of the megabyte, if other ranges of a SELECT have begun the page. */
+  /** What is left of the page's limit of 1 MB, if earlier ranges of the same SELECT have used a part of it. */
   readonly bytesMax?: number | undefined;
   readonly startKey?: Item | undefined;
 }
@@ -32,11 +32,17 @@ export interface Selection extends Asked {
   readonly table: Table;
   readonly index: Index | undefined;
   readonly range: KeyRange | undefined;
-  /** Whether a local index is asked for attributes that it does not hold. Amazon charges a read of each item for that. */
+  /**
+   * Whether a local index is asked for attributes that it does not project, so that items must be fetched from the
+   * table. Amazon charges a read of each item for that.
+   */
   readonly isFetched: boolean;
 }
 
-/** @throws DynamoError if the table or the index cannot be read like this */
+/**
+ * Checks what is asked against the table, and finds its index and key range. @throws DynamoError if the table or the
+ * index cannot be read like this
+ */
 export function selectionOf(table: Table, asked: Asked): Selection {
   const { keyCondition, startKey, filter, projection = [] } = asked;
   const index = readableIndex(table, asked);
@@ -65,7 +71,10 @@ function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index 
   return index;
 }
 
-/** A query's filter may name only what the index holds. For a scan's the rest is missing, unless items are fetched. */
+/**
+ * Throws if a Query's filter names an attribute that the index does not project. A Scan has no such check: its filter
+ * sees those attributes as missing, unless whole items are fetched.
+ */
 export function checkHolds(table: Table, index: Index, tested: readonly Path[]): void {
   const missing = missingIn(table, index, tested).join(", ");
   if (missing === "") return;

@@ -1,4 +1,4 @@
-/** `ExclusiveStartKey`: the key of an item that need not exist, behind which a page begins. */
+/** `ExclusiveStartKey`: the key after which a page begins. An item with that key need not exist. */
 import { invalid, rewording } from "../errors.js";
 import type { KeyRange } from "../expressions/key-condition.js";
 import { attributesOf, checkKey, keyOf } from "../items/keys.js";
@@ -14,12 +14,15 @@ interface Source {
 
 export const BAD_START_KEY = "The provided starting key is invalid";
 
-/** Is a string, a number and base64. */
+/** A filler for a key attribute of any type: it is valid as a string, as a number and as base64. */
 const ANY_KEY = "1000";
 
 /**
- * In an index it has the index's key attributes and the table's, since index keys repeat. The scan of a local index may
- * end its page at an item that the index lacks. It goes on by the table's key alone, so any value does for the rest.
+ * The `LastEvaluatedKey` for an item. In an index it has the table's key attributes as well as the index's, since index
+ * keys are not unique.
+ *
+ * The scan of a local index may end its page at an item that is not in the index. That scan continues by the table's
+ * key alone, so a filler stands in for the missing attribute.
  */
 export function pageKeyOf({ table, index }: Source, item: Item): Item {
   const ofIndex = (index ? attributesOf(index.key) : []).map(

@@ -7,14 +7,17 @@ import { readNumber } from "../values/number.js";
 import { checkAttributeName, readValue, type Allowance } from "../values/read.js";
 import { attributeOf, type AttributeValue, isKeyType, scalarOf, setAttribute, typeOf } from "../values/value.js";
 
-/** Comments are in the first group. The last alternative makes a token of each character that fits no other. */
+/**
+ * Matches one token. The first group captures comments, which are dropped. The last alternative makes a token of each
+ * character that fits no other.
+ */
 const TOKEN =
   /(--.*|\/\*[^]*?\*\/)|'(?:[^']|'')*'|"(?:[^"]|"")*"|[A-Za-z_$][\w$]*|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?|<[<=>]|>[>=]|!=|\/\*[^]*|\S/gu;
 const STRING = /^'./s;
 const QUOTED_NAME = /^"./s;
 const WORD = /^[A-Za-z_$]/;
 const NUMBER = /^\.?\d/;
-/** A short number with an exponent, in JSON. */
+/** Matches a number with an exponent inside a JSON string, such as "1e400", so that an error can quote it. */
 const WITH_EXPONENT = /(?<=")[+-]?[\d.]{1,99}e[+-]?\d{1,99}(?=")/gi;
 /** A quote or a comment without its end, or a character that PartiQL has no use for. */
 const UNREADABLE = /^(?:['"]$|\/\*|[^\w$'".,:;?*/%|()[\]{}<>=!+-])/;
@@ -24,10 +27,10 @@ const OPERATOR = /^(?:AND|BETWEEN|IN|IS|LIKE|OR)$/i;
 const KEYWORD =
   /^(?:AND|AS|BETWEEN|BY|DELETE|FALSE|FROM|IN|INSERT|INTO|IS|LIKE|LIMIT|MISSING|NOT|NULL|OR|ORDER|REMOVE|RETURNING|SELECT|SET|TRUE|UPDATE|WHERE)$/i;
 
-/** What errors call an attribute's value. */
+/** The name by which Amazon's errors refer to an attribute's whole value, as in `root[0]`. */
 const ROOT = "root";
 
-/** What may follow IS, beside MISSING. */
+/** The type names that may follow IS, apart from MISSING, each with its DynamoDB type. */
 const TYPE_NAMES = {
   NULL: "NULL",
   BOOL: "BOOL",
@@ -46,7 +49,7 @@ export const malformed = (problem: string): DynamoError =>
 const unquoted = (token: string): string => token.slice(1, -1).replaceAll(token.charAt(0).repeat(2), token.charAt(0));
 
 export abstract class Operands extends Grammar {
-  /** How many `?` were read. */
+  /** How many parameter markers (`?`) have been read. */
   protected marks = 0;
 
   constructor(
@@ -73,7 +76,7 @@ export abstract class Operands extends Grammar {
     return invalid(`${problem} at ${lines.length}:${(lines.at(-1) as string).length + 1}:${text.length}`);
   }
 
-  /** The name of the function that is called next, in lower case. */
+  /** If the next tokens begin a function call, the function's name in lower case. */
   protected seenFunction(): string | undefined {
     return this.peek(1) === "(" && WORD.test(this.peek()) ? this.peek().toLowerCase() : undefined;
   }
@@ -156,7 +159,10 @@ export abstract class Operands extends Grammar {
     return this.take("?") ? this.parameter() : readValue(this.literal(ROOT));
   }
 
-  /** @param place Where in its attribute the value is. An item has none. A parameter cannot be a part of a value. */
+  /**
+   * Parses a literal. `place` is its path within its attribute, for error messages, and is undefined for a whole item.
+   * A parameter may stand for a whole attribute, but not for a part of one.
+   */
   protected literal(place?: string): AttributeValue {
     if (this.sees("?") && place !== undefined && place !== ROOT)
       throw this.errorAt(`Unsupported data type: Parameter under key ${place}`);
@@ -207,13 +213,19 @@ export abstract class Operands extends Grammar {
 export const parametersDiffer = (): DynamoError =>
   invalid("Number of parameters in request and statement don't match.");
 
-/** Amazon's PartiQL keeps a number's scale in 32 bits. */
+/**
+ * Whether a number's scale (its decimal places minus its exponent) does not fit into 32 bits. Amazon's PartiQL stores
+ * the scale in that size, and reports such a number with another error.
+ */
 function isBeyondScale(number: string): boolean {
   const [, fraction = "", exponent = "0"] = /(?:\.(\d*))?e(.+)/i.exec(number) ?? [];
   return Math.abs(fraction.length - Number(exponent)) >= 2 ** 31;
 }
 
-/** `readValue` for one of a statement's `Parameters`. */
+/**
+ * Like `readValue`, for one of a statement's `Parameters`, with the error that Amazon's PartiQL gives for an extreme
+ * exponent.
+ */
 export function readParameter(json: JsonObject, allowance?: Allowance): AttributeValue {
   const reword = (problem: string): string => {
     const numbers = /^Number (?:over|under)flow/.test(problem) ? JSON.stringify(json).match(WITH_EXPONENT) : null;

@@ -10,8 +10,8 @@ import { malformed, Operands, parametersDiffer } from "./operands.js";
 import { columnOf, type Ordering, type Returning, type Select, type Statement, type Write } from "./statement.js";
 
 /**
- * Throws a ValidationException for what is wrong in the statement for every table.
- * @param parameters One value for each `?`.
+ * Parses a statement, with one value in `parameters` for each `?`. Throws a ValidationException for the errors that do
+ * not depend on the table.
  */
 export function parseStatement(source: string, parameters: readonly AttributeValue[] = []): Statement {
   return new Parser(source, parameters).whole();
@@ -22,7 +22,7 @@ const leftOver = (): Error => malformed("Unexpected token after expression");
 function checkColumns(paths: readonly Path[]): void {
   const twice = repeated(paths.map(columnOf));
   if (twice !== undefined) throw invalid(`Duplicate identifiers in select clause: ${twice}`);
-  // Amazon names the later of two paths first.
+  // The paths are reversed, because Amazon's error names the later of two overlapping paths first.
   checkDisjoint(paths.toReversed());
 }
 
@@ -112,7 +112,7 @@ class Parser extends Operands {
       throw this.errorAt(`${name} must have exactly two arguments`, at);
     if (!("path" in set) || !isSamePath(set.path, path))
       throw this.errorAt(`The first argument to ${name} must equal the assignment value`, at);
-    // Amazon points at the first argument here.
+    // Amazon's error gives the position of the first argument here, although it is about the second.
     if (!("value" in members) || !isSetType(typeOf(members.value)))
       throw this.errorAt(`The second argument to ${name} must be a value with type SET`, at + 2);
     return { op: name === "SET_ADD" ? "ADD" : "DELETE", path, value: members.value };
@@ -147,7 +147,7 @@ class Parser extends Operands {
     this.operators = 0;
     const condition = this.condition();
     if (this.operators <= EXPRESSION_OPERATORS_MAX) return conditionOf(condition);
-    // Amazon stops counting at the first one too many.
+    // The message always has the limit plus one as its count, because Amazon stops counting there.
     throw invalid(`The expression contains too many operators; operator count: ${EXPRESSION_OPERATORS_MAX + 1}`);
   }
 

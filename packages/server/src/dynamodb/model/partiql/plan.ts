@@ -13,7 +13,10 @@ import { checkType, isPlainQuery, itemNamedBy, keyOfWrite } from "./where.js";
 
 const allOf = (conditions: readonly Condition[]): Condition => ({ op: "AND", conditions });
 
-/** Refuses a wrong key or index in PartiQL's words. A transaction is instead cancelled, in those of the item operations. */
+/**
+ * Rejects a statement whose key or index is wrong, with PartiQL's error messages. Transactions skip this check, and are
+ * cancelled instead, with the messages of the item operations.
+ */
 export function checkStatement(table: Table, statement: Statement): void {
   if (statement.kind === "insert") return checkKeyTypes(table, statement.item);
   if (statement.kind !== "select") return checkKeyTypes(table, keyOfWrite(statement.where, table.key));
@@ -25,7 +28,7 @@ function checkKeyTypes(table: Table, item: Item): void {
   const attributes = attributesOf(table.key);
   const missing = attributes.find(({ name }) => attributeOf(item, name) === undefined);
   if (missing !== undefined) throw invalid(`Key attribute should be present in the item: Key ${missing.name}`);
-  // Amazon looks at the sort key first.
+  // The attributes are checked in reverse, because Amazon reports a wrong sort key first.
   for (const attribute of attributes.toReversed()) checkType(attribute, item[attribute.name] as AttributeValue);
 }
 
@@ -39,7 +42,10 @@ function indexOf(table: Table, { index: name }: Select): Index | undefined {
   );
 }
 
-/** INSERT never replaces an item and UPDATE never creates one. A DELETE of a missing item succeeds, with any WHERE. */
+/**
+ * Turns a statement into the write of an item. INSERT never replaces an item, and UPDATE never creates one. A DELETE of
+ * a missing item succeeds, whatever its WHERE says.
+ */
 export function planStatement(
   table: Table,
   statement: Write,
@@ -58,23 +64,24 @@ export function planStatement(
     const condition: Condition = { op: "OR", conditions: [isMissing, allOf(rest)] };
     return planWrite(table, { action: "delete", condition: rest.length > 0 ? condition : undefined, ...shared });
   }
-  // In spite of its name, it needs no item: `a IS MISSING` holds without one.
+  // In spite of its name, EXISTS does not require the item to exist: a condition such as `a IS MISSING` holds without
+  // one.
   if (statement.kind === "exists")
     return planWrite(table, { action: "check", condition: allOf(rest), ...shared, showsFailed: false });
   const condition = allOf([{ op: "attribute_exists", operands }, ...rest]);
   return planWrite(table, { action: "update", update: statement.update, condition, ...shared });
 }
 
-/** An EXISTS must name an item and ask something of it. */
+/** Throws unless the WHERE of an EXISTS names one item by its key, and has a further condition on it. */
 export function checkExists(table: Table, { where }: Pick<Select, "where">): void {
   if ((itemNamedBy(where, table.key)?.rest.length ?? 0) === 0)
     throw invalid("EXISTS() must contain a single item read with additional condition");
 }
 
 export interface PlannedSelect {
-  /** What all its reads share. It has no range. */
+  /** What the reads of all ranges share. Its own `range` is not set. */
   readonly selection: Selection;
-  /** A scan has one element, `undefined`. */
+  /** The key ranges to read, in order. A scan has the single element `undefined`. */
   readonly ranges: readonly (KeyRange | undefined)[];
 }
 
@@ -88,11 +95,15 @@ export function planSelect(table: Table, select: Select, isConsistent: boolean):
   if (index && reads && where && isPlainQuery(where, index.key)) checkHolds(table, index, pathsOf(where));
   const projection = paths && [...new Set(paths.map(([name]) => name))].map((name): Path => [name]);
   const selection = selectionOf(table, { indexName, projection, isConsistent, isReverse: reads?.isForward === false });
-  // Unlike the filter of a Query, this one may name keys.
+  // The whole WHERE becomes the filter. It is added after `selectionOf`, which would reject a filter that names key
+  // attributes, as for a Query.
   return { selection: { ...selection, filter: where }, ranges: reads?.ranges ?? [undefined] };
 }
 
-/** The key, still unchecked, that a SELECT in a batch or a transaction reads. Its WHERE may have nothing else. */
+/**
+ * The key that a SELECT in a batch or a transaction reads; its values are not checked yet. The WHERE must consist of
+ * that key alone.
+ */
 export function keyOfSelect(table: Table, { index, where }: Select, api: string): Item {
   const named = index === undefined ? itemNamedBy(where, table.key) : undefined;
   if (named?.rest.length === 0) return named.key;

@@ -11,23 +11,29 @@ import type { Ordering } from "./statement.js";
 import { checkType, isEquality, termsOn } from "./where.js";
 
 export interface Reads {
-  /** Disjoint. They may hold more than the WHERE selects, so it also serves as a filter. */
+  /**
+   * The ranges, which do not overlap. They may hold more items than the WHERE selects, so the WHERE must also be
+   * applied as a filter.
+   */
   readonly ranges: readonly KeyRange[];
   readonly isForward: boolean;
 }
 
-/** A term for each of the first attributes of a key. Only the last one may be other than an equality. */
+/**
+ * One range of keys, as a term for each of the key's first attributes. Only the last term may be other than an
+ * equality.
+ */
 type Branch = readonly KeyTerm[];
 
 /**
- * The WHERE is gone through for each partition key. Beyond so many operands, or terms that they give, whole partitions
- * are read and filtered instead.
+ * Limits for the work of planning, which goes through the WHERE once for each partition key. Beyond this many operands,
+ * or resulting terms, it gives up on narrowing the sort key, and all items of each partition key are read and filtered.
  */
 const PLANNED_MAX = { operands: 2_000_000, terms: 20_000 };
 
 const firstValue = ({ values }: KeyTerm): KeyValue => values[0] as KeyValue;
 
-/** The queries that answer a SELECT. Undefined if it does not fix the partition key, and needs a scan. */
+/** The key ranges that a SELECT must read. Undefined if it does not fix the partition key, and so needs a scan. */
 export function readsOf(
   where: Condition | undefined,
   order: readonly Ordering[],
@@ -112,7 +118,7 @@ export function endsRange(item: Item, { last }: KeyRange, isForward: boolean): b
   return equalValues(isForward ? highOf(last) : lowOf(last), attributeOf(item, last.name));
 }
 
-/** A scan has no order. */
+/** Rejects ORDER BY in a SELECT that needs a scan, because a scan has no order. */
 function checkUnordered(where: Condition | undefined, order: readonly Ordering[]): undefined {
   if (order.length === 0) return;
   const need =
@@ -123,9 +129,10 @@ function checkUnordered(where: Condition | undefined, order: readonly Ordering[]
 }
 
 /**
- * Items are read in the order of the key, and never sorted. So ORDER BY may leave out an earlier key attribute only if
- * that has one value.
- * @param counts How many values each of the first key attributes has at most, for one value of those before it.
+ * Checks that ORDER BY asks for the order in which the items are read, since they are never sorted afterwards. So it
+ * may leave out an earlier key attribute only if that has a single value.
+ *
+ * @param counts For each of the first key attributes, the most values that it has for one value of those before it.
  */
 function checkOrder(order: readonly Ordering[], schema: KeySchema, counts: readonly number[]): void {
   const names = [...schema.hash, ...schema.range].map(({ name }) => name);

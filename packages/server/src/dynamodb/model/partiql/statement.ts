@@ -11,19 +11,22 @@ export interface Select {
   readonly kind: "select";
   readonly table: string;
   readonly index: string | undefined;
-  /** Absent for `*`. */
+  /** The selected paths; undefined for `SELECT *`. */
   readonly paths: readonly Path[] | undefined;
   readonly where: Condition | undefined;
   readonly order: readonly Ordering[];
 }
 
-/** A row is flat: `SELECT a.b, c[0]` gives the attributes `b` and `c[0]`. */
+/**
+ * The attribute name under which a selected path appears in a row. Rows are flat: `SELECT a.b, c[0]` gives the
+ * attributes `b` and `c[0]`.
+ */
 export function columnOf(path: Path): string {
   const named = path.slice(path.findLastIndex((step) => typeof step === "string"));
   return named.map((step, at) => (at ? `[${step}]` : step)).join("");
 }
 
-/** RETURNING, in the words of `ReturnValues`. */
+/** A RETURNING clause, as the equivalent value of `ReturnValues`. */
 export type Returning = "ALL_OLD" | "ALL_NEW" | "UPDATED_OLD" | "UPDATED_NEW";
 
 interface Aimed {

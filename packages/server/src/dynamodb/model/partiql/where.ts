@@ -9,13 +9,13 @@ import { compareValues, equalValues } from "../values/compare.js";
 import type { KeyAttribute, KeySchema } from "../values/keys.js";
 import { attributeOf, type AttributeValue, type Item, setAttribute, typeOf } from "../values/value.js";
 
-/** The conditions that must all hold. */
+/** Splits a condition at its ANDs, into the conditions that must all hold. */
 function conjuncts(where: Condition | undefined): Condition[] {
   if (where === undefined) return [];
   return where.op === "AND" ? where.conditions.flatMap(conjuncts) : [where];
 }
 
-/** The values that a test compares the attribute with, if it has no other operands. */
+/** If the first operand is the attribute `name` and all others are literal values, returns those values. */
 function valuesAgainst(name: string, [first, ...others]: readonly Operand[]): AttributeValue[] | undefined {
   const isIt = first !== undefined && "path" in first && first.path.length === 1 && first.path[0] === name;
   return isIt && others.every((each) => "value" in each) ? others.map((each) => each.value) : undefined;
@@ -69,7 +69,10 @@ export function keyOfWrite(where: Condition | undefined, schema: KeySchema): Ite
   return named.key;
 }
 
-/** Whether the WHERE is a key condition and a filter: each key attribute has one term or IN at most, and the first has one. */
+/**
+ * Whether the WHERE could be a Query's key condition and filter: each key attribute appears in at most one comparison
+ * or IN, and the partition key does appear.
+ */
 export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   return attributesOf(schema).every(({ name }, at) => {
     const [only, another] = conjuncts(where).filter((each) => pathsOf(each).some(([first]) => first === name));
@@ -79,14 +82,20 @@ export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
   });
 }
 
-/** A condition is looked at for each partition key that the SELECT names. */
+/**
+ * The paths of a condition. They are cached, because the condition is examined again for each partition key that the
+ * SELECT names.
+ */
 const pathsIn = remembered(pathsOf);
 
 export const isEquality = ({ operator }: KeyTerm): boolean => operator === "=";
 
 /**
- * Terms of which the attribute must satisfy one for the condition to hold. Undefined if the condition does not limit it.
- * @param known The earlier attributes of the key. They rule out the branches of an OR that are about other keys.
+ * The alternative terms of which the attribute `name` must satisfy at least one for the condition to hold. Undefined if
+ * the condition does not limit it.
+ *
+ * @param known The values of the key's earlier attributes. They rule out the branches of an OR that are about other
+ * keys.
  */
 export function termsOn(name: string, condition: Condition, known: Item): readonly KeyTerm[] | undefined {
   if ("conditions" in condition && condition.op !== "NOT") {
@@ -103,7 +112,10 @@ export function termsOn(name: string, condition: Condition, known: Item): readon
   return term && [term];
 }
 
-/** Each of the lists would do. This picks one that reads little. */
+/**
+ * Chooses among the term lists of an AND's parts. Any of them would be correct, because the WHERE is also applied as a
+ * filter, so this picks one that reads few items.
+ */
 function narrowest(name: string, lists: readonly (readonly KeyTerm[])[]): readonly KeyTerm[] | undefined {
   const [fewestKeys] = lists.filter((terms) => terms.every(isEquality)).sort((a, b) => a.length - b.length);
   if (fewestKeys !== undefined) return fewestKeys;

@@ -1,4 +1,7 @@
-/** Places in a stream as clients get them: sequence numbers and shard iterators. Any node understands those of any other. */
+/**
+ * Positions in a stream as clients see them: sequence numbers and shard iterators. Any node can read those that another
+ * has made.
+ */
 import type { StreamPosition } from "@kvorum/core";
 import { DynamoError, invalid } from "../errors.js";
 
@@ -12,7 +15,7 @@ export function sequenceNumberOf({ page, offset }: StreamPosition): string {
   return String(page).padStart(PAGE_DIGITS, "0") + String(offset).padStart(OFFSET_DIGITS, "0");
 }
 
-/** Undefined for a text that is no number. */
+/** The position that a sequence number stands for; undefined if the text is not a number. */
 export function positionOf(sequenceNumber: string): StreamPosition | undefined {
   if (!/^\d+$/.test(sequenceNumber)) return undefined;
   return {
@@ -24,17 +27,23 @@ export function positionOf(sequenceNumber: string): StreamPosition | undefined {
 export interface ShardIterator {
   readonly arn: string;
   readonly position: StreamPosition;
-  /** Earlier records are skipped. A position cannot say that for a time that is still to come. */
+  /**
+   * Records from before this time are skipped. An iterator `AT_TIMESTAMP` needs this, because a position alone cannot
+   * stand for a time that is still to come.
+   */
   readonly fromMs: number;
 }
 
-/** It needs no signature: each request that brings one is checked for its rights on the table. */
+/**
+ * Encodes a shard iterator. It needs no signature, because each request that brings one is checked for its permissions
+ * on the table.
+ */
 export function iteratorText({ arn, position, fromMs }: ShardIterator, nowMs: number): string {
   const numbers = [position.page, position.offset, nowMs, fromMs].map(Math.floor);
   return `${arn}|1|${Buffer.from(numbers.join(" ")).toString("base64url")}`;
 }
 
-/** @throws DynamoError */
+/** Decodes a shard iterator. @throws DynamoError if it is invalid or has expired */
 export function readIterator(text: string, nowMs: number): ShardIterator {
   const [, arn, place = ""] = ITERATOR.exec(text) ?? [];
   const [, page = NaN, offset = 0, madeAtMs = 0, fromMs = 0] =

@@ -7,7 +7,10 @@ import { enabledStream, type Stream, type Table } from "../table.js";
 import { itemSize } from "../values/size.js";
 import { sequenceNumberOf } from "./positions.js";
 
-/** By a record's first character. An expiry is a removal by the service. */
+/**
+ * The JSON fields of each kind of event, by the letter with which a stored record begins. An expiry (`E`) is shown as a
+ * removal by the service itself.
+ */
 const EVENTS = {
   I: '"eventName":"INSERT"',
   M: '"eventName":"MODIFY"',
@@ -15,10 +18,13 @@ const EVENTS = {
   E: '"eventName":"REMOVE","userIdentity":{"PrincipalId":"dynamodb.amazonaws.com","Type":"Service"}',
 };
 
-/** A stream has one shard, so its readers get all changes in one order. */
+/** The name of a stream's shard. A stream has only one, so its readers get all changes in a single order. */
 export const shardOf = (table: Table, stream: Stream): string => `${table.id}/${stream.label}`;
 
-/** Undefined unless the table has a stream that is enabled. */
+/**
+ * What the node needs to turn each change of the table into a stream record. Undefined unless the table has an enabled
+ * stream.
+ */
 export function recorderOf(table: Table | undefined): Recorder | undefined {
   const stream = table && enabledStream(table);
   if (table === undefined || stream === undefined) return undefined;
@@ -40,7 +46,10 @@ export function recorderOf(table: Table | undefined): Recorder | undefined {
   return { shard: shardOf(table, stream), recordOf };
 }
 
-/** The record as JSON. The images are not parsed again. */
+/**
+ * A stream record as GetRecords returns it. The item's old and new images are copied as stored JSON, without parsing
+ * them.
+ */
 export function shownRecord(table: Table, region: string, { position, atMs, bytes }: StreamRecord): string {
   const stored = textOf(bytes);
   const number = sequenceNumberOf(position);

@@ -1,15 +1,21 @@
-/** The throughput of tables and indexes. It is checked and repeated as Amazon does, and limits nothing. */
+/**
+ * The throughput settings of tables and indexes. They are validated and reported back as Amazon does, but limit
+ * nothing.
+ */
 import { invalid, invalidParameter } from "../errors.js";
 import type { Capacity, Units } from "../table.js";
 import type { CapacityMembers } from "./members.js";
 
 const UNITS_MAX = 1_000_000_000_000;
-/** Removes a limit of `OnDemandThroughput`. */
+/** The value with which a request removes a limit of `OnDemandThroughput`. */
 const NO_LIMIT = -1;
 /** The warm throughput of a new table that is paid per request. */
 const WARM = { read: 12_000, write: 4_000 };
 
-/** An index is created with its table, added to it later, or updated. Amazon has other words for each. */
+/**
+ * Whether an index is created with its table, added to it later, or updated. Amazon words its errors differently for
+ * each.
+ */
 export type IndexStep = "create" | "add" | "update";
 
 const NEEDLESS_UNITS = {
@@ -26,7 +32,7 @@ const MISSING_UNITS = {
   update: "ProvisionedThroughput must be specified",
 };
 
-/** `before` is undefined for a new table. */
+/** A table's capacity after a request. `before` is undefined for a new table. */
 export function tableCapacityOf(
   before: Capacity | undefined,
   members: CapacityMembers,
@@ -60,7 +66,10 @@ export function indexCapacityOf(
   return capacity;
 }
 
-/** It is never below the capacity. */
+/**
+ * The `WarmThroughput` to report. It is never below the provisioned capacity, or below the default for on-demand
+ * billing.
+ */
 export function warmOf({ provisioned, warm }: Capacity): { readonly read: number; readonly write: number } {
   const { read = 0, write = 0 } = provisioned ?? WARM;
   return { read: Math.max(read, warm?.read ?? 0), write: Math.max(write, warm?.write ?? 0) };
@@ -84,7 +93,10 @@ function refuseColder(
   }
 }
 
-/** `subject`: "table", or "index" and its name. */
+/**
+ * Rejects an update that sets the provisioned throughput to what it already is. `subject` is "table", or "index" and
+ * its name.
+ */
 export function refuseSameThroughput(subject: string, { provisioned }: Capacity, members: CapacityMembers): void {
   const { ReadCapacityUnits: read, WriteCapacityUnits: write } = members.ProvisionedThroughput ?? {};
   if (provisioned === undefined || provisioned.read !== read || provisioned.write !== write) return;

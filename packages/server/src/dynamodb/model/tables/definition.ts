@@ -40,7 +40,10 @@ export type TableDefinition = z.infer<typeof tableDefinition>;
 /** A table can't change these parts of its definition. */
 export const FIXED_PARTS = ["key", "isAvailable", "localIndexes"] as const;
 
-/** It does not compile if a table has a field that is neither copied nor left out here. */
+/**
+ * The part of a table that a restore copies. This does not compile if `Table` gains a field that is neither copied nor
+ * explicitly left out here.
+ */
 export function definitionOf(table: Table, tags: Tags): TableDefinition {
   const { name: _name, id: _id, bucket: _bucket, revision: _revision, streams: _streams, ...rest } = table;
   const { createdAtMs: _created, onDemandAtMs: _onDemand, classAtMs: _class, globalIndexes, ...copied } = rest;
@@ -53,8 +56,9 @@ export function definitionOf(table: Table, tags: Tags): TableDefinition {
 }
 
 /**
- * The table with this definition. `before` keeps its items, and the global indexes and the stream that are as wanted.
- * @throws DynamoError if CreateTable would refuse the definition, or if `before` can't change into it
+ * A table with this definition: a new one, or `before` changed to match it. An existing table keeps its items, and also
+ * each global index and the stream if they already match. @throws DynamoError if CreateTable would reject the
+ * definition, or if `before` cannot be changed into it
  */
 export function tableWith(
   name: string,
@@ -94,7 +98,10 @@ function streamsWith(table: Table, viewType: Stream["viewType"] | undefined, now
   return streamsAfter({ ...table, streams }, { StreamEnabled: true, StreamViewType: viewType }, nowMs);
 }
 
-/** The parts that CreateTable checks. Capacities are left out: updates can lead to some that a new table can't have. */
+/**
+ * The CreateTable request for a definition, so that it gets the same validation. Capacities are left out, because
+ * updates can lead to some that a new table may not have.
+ */
 function creationOf(TableName: string, definition: TableDefinition): Parameters<typeof newTable>[0] {
   const indexes = (all: readonly Index[]): object[] | undefined =>
     all.length === 0 ? undefined : all.map(indexMembersOf);

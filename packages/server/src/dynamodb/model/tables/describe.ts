@@ -1,4 +1,4 @@
-/** A table as Amazon's `TableDescription`. Members that are undefined are left out of the JSON. */
+/** Describes a table as Amazon's `TableDescription`. Fields that are undefined are left out of the JSON. */
 import { tableArn } from "../arn.js";
 import { enabledStream, type Capacity, type GlobalIndex, type Index, type Table } from "../table.js";
 import type { KeySchema } from "../values/keys.js";
@@ -12,12 +12,15 @@ export interface Size {
 }
 
 export interface TableSize extends Size {
-  /** By name. */
+  /** The size of each index, by its name. */
   readonly indexes: ReadonlyMap<string, Size>;
 }
 
 export interface Moment {
-  /** A table is `ACTIVE` as soon as a change is answered. Only that answer names the change, as Amazon's does. */
+  /**
+   * The status to report. A table is `ACTIVE` as soon as a change has its response. Only that response itself has one
+   * of the other statuses, as Amazon's does.
+   */
   readonly status: "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
   readonly size?: TableSize;
   /** The global indexes that this change has deleted. */
@@ -86,7 +89,7 @@ function describeIndex({ name, key, projection }: Index, arn: string, size: Size
   };
 }
 
-/** Amazon has none for a table that has always been provisioned. */
+/** The `BillingModeSummary`. Amazon has none for a table that has always been provisioned. */
 function describeBilling({ capacity, onDemandAtMs }: Table): object | undefined {
   if (onDemandAtMs === undefined) return undefined;
   return {
@@ -105,7 +108,7 @@ function describeCapacity(capacity: Capacity, status: Moment["status"]): object 
       WriteCapacityUnits: provisioned?.write ?? 0,
     },
     OnDemandThroughput: onDemand && { MaxReadRequestUnits: onDemand.read, MaxWriteRequestUnits: onDemand.write },
-    // Terraform waits for this status.
+    // `Status` is always `ACTIVE`, because Terraform waits until it is.
     WarmThroughput: warm && { ReadUnitsPerSecond: warm.read, WriteUnitsPerSecond: warm.write, Status: "ACTIVE" },
   };
 }

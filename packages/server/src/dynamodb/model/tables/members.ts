@@ -1,4 +1,4 @@
-/** The members of CreateTable and UpdateTable, with their bounds. */
+/** The request fields of CreateTable and UpdateTable, with their bounds. */
 import { invalid, invalidParameter } from "../errors.js";
 import { asString } from "../json.js";
 import { indexName, tableCalled } from "../members.js";
@@ -12,7 +12,10 @@ const AttributeDefinitions = list(
 );
 const keyElement = structure({ AttributeName: required(keyAttributeName), KeyType: required(oneOf("HASH", "RANGE")) });
 const keyElements = list(keyElement, { min: 1 });
-/** Amazon's message shows the elements as Java objects. */
+/**
+ * The shape of a key schema. It has its own length check, because Amazon's message for that shows the elements as Java
+ * objects.
+ */
 const KeySchema = required<Read<typeof keyElements>>({
   read(json, reading) {
     const elements = keyElements.read(json, reading);
@@ -48,14 +51,23 @@ const globalIndex = structure({
 });
 const StreamSpecification = structure({ StreamEnabled: required(boolean), StreamViewType: oneOf(...streamViewTypes) });
 
-/** Amazon has its own words for their lengths. */
+/**
+ * The shape of a list of tags. The lengths of keys and values are checked in tags.ts, because Amazon has special
+ * messages for them.
+ */
 export const tagList = list(structure({ Key: required(text()), Value: required(text()) }));
 
-/** For each refusal of a call that Terraform makes as a part of creating a table. */
+/**
+ * Added to each error for a call that Terraform makes as a part of creating a table, because Terraform will then want
+ * to replace that table.
+ */
 export const TAINT_WARNING =
   "If Terraform or OpenTofu has just created this table, it is now tainted, and the next apply deletes it with its items: run untaint first";
 
-/** A member that asks for something that Kvorum lacks. To ignore it would be to pretend. An empty list asks for nothing. */
+/**
+ * The shape of a field that asks for a feature which Kvorum lacks. It is rejected, because ignoring it would pretend
+ * that the feature is on. An empty list asks for nothing, and is accepted.
+ */
 const unserved = (feature: string, advice: string): Shape<undefined> => ({
   read(json) {
     if (!Array.isArray(json) || json.length > 0) throw invalid(`${feature} are not supported: ${advice}`);
@@ -67,7 +79,10 @@ const ofReplicas = unserved("Global tables", `${USE_ZONES}. ${TAINT_WARNING}`);
 const ofVectorIndexes = unserved("Vector indexes", "Kvorum has local and global ones");
 
 const TABLE_CLASSES = ["STANDARD", "STANDARD_INFREQUENT_ACCESS"];
-/** Amazon does not word this error like those of other enums. */
+/**
+ * The shape of `TableClass`. It does not use `oneOf`, because Amazon words this error differently from those of other
+ * enums.
+ */
 const TableClass: Shape<string> = {
   read(json) {
     const name = asString(json);
@@ -129,7 +144,10 @@ export type CapacityMembers = Read<typeof capacity>;
 export type StreamMembers = Read<typeof StreamSpecification>;
 export type TagMembers = Read<typeof tagList>;
 
-/** A definition that works here must also work at Amazon. */
+/**
+ * Validates `SSESpecification` as Amazon does. Kvorum encrypts nothing with it, but a definition that works here must
+ * also work at Amazon.
+ */
 export function checkEncryption({ SSESpecification }: CreateTable | UpdateTable): void {
   const { Enabled, SSEType: type, KMSMasterKeyId: key } = SSESpecification ?? {};
   if (Enabled === false && (type ?? key) !== undefined)
@@ -139,7 +157,10 @@ export function checkEncryption({ SSESpecification }: CreateTable | UpdateTable)
     throw invalidParameter("SSEType KMS is required if KMSMasterKeyId is specified");
 }
 
-/** What a change of a table gets from outside, so that it is a pure function. */
+/**
+ * The time and the random value that a change of a table needs. They are passed in, so that the change is a pure
+ * function.
+ */
 export interface Occasion {
   readonly nowMs: number;
   /** A random UUID. */

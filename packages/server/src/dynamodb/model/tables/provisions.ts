@@ -1,6 +1,7 @@
 /**
- * Encryption and point-in-time recovery. Tables ask for them, and only the operator can provide them, with encrypted disks
- * and backups. A table keeps what it has asked for, and shows it only where the operator has stated that (I541).
+ * Encryption and point-in-time recovery. Tables ask for them, but only the operator can provide them, with encrypted
+ * disks and backups. A table keeps what it has asked for, and is described as having it only if the operator has
+ * declared it with `--dynamodb-provided` (I541).
  */
 import type { Home } from "../arn.js";
 import { invalid } from "../errors.js";
@@ -40,7 +41,10 @@ export function describeEncryption(
   return { Status: "ENABLED", SSEType: "KMS", KMSMasterKeyArn };
 }
 
-/** Not `ContinuousBackupsUnavailableException`, which Terraform retries for minutes. @throws DynamoError */
+/**
+ * Throws unless the operator has declared that recovery is provided. The error is a ValidationException, and not
+ * `ContinuousBackupsUnavailableException`, which Terraform would retry for minutes.
+ */
 export function requireRecovery({ provided }: Providing): void {
   if (provided.includes("recovery")) return;
   throw invalid(
@@ -49,8 +53,8 @@ export function requireRecovery({ provided }: Providing): void {
 }
 
 /**
- * Amazon's `ContinuousBackupsDescription`, whose first status is `ENABLED` for every table. It has no restorable times:
- * the node does not know when backups were taken.
+ * Amazon's `ContinuousBackupsDescription`, whose `ContinuousBackupsStatus` is `ENABLED` for every table. It has no
+ * restorable times, because the node does not know when backups were taken.
  */
 export function describeRecovery(table: Table, { provided }: Providing): object {
   const days = provided.includes("recovery") ? table.recoveryDays : undefined;

@@ -7,9 +7,9 @@ import type { Definitions, GlobalIndexMembers, IndexMembers, KeyElements } from 
 
 const LOCAL_INDEXES_MAX = 5;
 export const GLOBAL_INDEXES_MAX = 20;
-/** Hash attributes of a global index, and range attributes. */
+/** How many hash attributes a global index's key may have, and also how many range attributes. */
 const KEY_PARTS_MAX = 4;
-/** Over all indexes of a table. */
+/** How many non-key attributes the indexes of a table may project in total. */
 const PROJECTED_MAX = 100;
 
 const listed = (named: readonly { readonly AttributeName: string }[]): string =>
@@ -26,7 +26,7 @@ export function checkDefinitions(definitions: Definitions): void {
   if (twice !== undefined) throw invalidParameter(`Duplicate AttributeName in AttributeDefinitions: ${twice}`);
 }
 
-/** `partsMax`: how many hash attributes it may have, and how many range attributes. */
+/** Validates a key schema. `partsMax` is how many hash attributes it may have, and also how many range attributes. */
 export function keySchemaOf(elements: KeyElements, definitions: Definitions, partsMax = 1): KeySchema {
   const tooMany = `Invalid KeySchema: A key has at most ${partsMax} HASH and ${partsMax} RANGE attributes`;
   if (elements.length > 2 * partsMax) throw invalid(tooMany);
@@ -97,7 +97,7 @@ function projectionOf({ Projection: { ProjectionType: type, NonKeyAttributes: na
   return { type, attributes: named ?? [] };
 }
 
-/** What must hold over all indexes of a table. */
+/** Checks the rules that span all indexes of a table: unique names, and the total of projected attributes. */
 export function checkIndexes({ localIndexes, globalIndexes }: Table): void {
   const all = [...localIndexes, ...globalIndexes];
   const twice = repeated(all.map(({ name }) => name));

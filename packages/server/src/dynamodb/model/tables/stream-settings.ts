@@ -33,7 +33,8 @@ export function streamsAfter(table: Table, { StreamViewType: viewType }: StreamM
   if (enabled !== undefined) throw invalid(`Table already has an enabled stream: TableName: ${name}`);
   if (table.isAvailable)
     throw invalid(`A table with the tag ${WRITES_TAG}=available has no stream: its changes have no single order`);
-  // The label is the time, and must differ from all earlier ones.
+  // The stream's label is its creation time, and must be unique in the table. So the time is moved past that of the
+  // previous stream.
   const createdAtMs = Math.max(nowMs, (streams.at(-1)?.createdAtMs ?? 0) + 1);
   const kept = streams.filter(({ disabledAtMs = nowMs }) => nowMs - disabledAtMs < KEPT_MS);
   const label = new Date(createdAtMs).toISOString().slice(0, -1);

@@ -1,4 +1,4 @@
-/** The tags of a table. One of them says how the table is written, and can't change. */
+/** The tags of a table. The tag `kvorum:writes` selects the table's consistency, and cannot change. */
 import { echo, invalid, invalidParameter } from "../errors.js";
 import { WRITES_TAG } from "../table.js";
 import type { TagMembers } from "./members.js";
@@ -33,7 +33,7 @@ export function tagsOf(members: TagMembers): Tags {
   );
 }
 
-/** A key that is there already gets the new value. */
+/** Adds tags. A key that is there already gets the new value. */
 export function withTags(before: Tags, added: Tags): Tags {
   const tags = [...new Map([...before, ...added])];
   if (tags.length > TAGS_MAX)
@@ -45,7 +45,7 @@ export function saysAvailable(tags: Tags): boolean {
   return tags.some(([key, value]) => key === WRITES_TAG && value === "available");
 }
 
-/** Returns `after`, unless it would say something else about the table's writes. */
+/** Returns the tags `after`, but throws if they would change the table's consistency (`kvorum:writes`). */
 export function keepingWrites(before: Tags, after: Tags): Tags {
   if (saysAvailable(before) === saysAvailable(after)) return after;
   throw invalid(`The tag ${WRITES_TAG} is set when a table is created, and can't change: create another table`);

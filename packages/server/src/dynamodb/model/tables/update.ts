@@ -9,7 +9,7 @@ import { checkDefinitions, checkIndexes, GLOBAL_INDEXES_MAX, globalIndexOf } fro
 import { keyAttributesOf, repeated } from "./schema.js";
 import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
 
-/** What is wrong with the request for any table. @throws DynamoError */
+/** Checks an UpdateTable for the errors that do not depend on the table. @throws DynamoError */
 export function checkUpdate(request: UpdateTable): void {
   const { TableName: _name, AttributeDefinitions: definitions, GlobalSecondaryIndexUpdates, ...others } = request;
   const updates = GlobalSecondaryIndexUpdates ?? [];
@@ -65,7 +65,7 @@ function clashIn(request: UpdateTable): string | undefined {
   return warm && (stream ?? changesUnits) ? alone("WarmThroughput") : undefined;
 }
 
-/** Amazon keeps a table `ACTIVE` through the other changes. */
+/** Whether the response shows the table as `UPDATING`. For all other changes, Amazon keeps it `ACTIVE`. */
 export function isUpdating(request: UpdateTable): boolean {
   const { BillingMode, ProvisionedThroughput, StreamSpecification, TableClass, GlobalSecondaryIndexUpdates } = request;
   return Boolean(
@@ -73,7 +73,7 @@ export function isUpdating(request: UpdateTable): boolean {
   );
 }
 
-/** @throws DynamoError */
+/** The table after an UpdateTable. @throws DynamoError if the request does not fit this table */
 export function updatedTable(table: Table, request: UpdateTable, occasion: Occasion): Table {
   const { BillingMode: mode, StreamSpecification: stream } = request;
   const isProvisioned = mode === undefined ? table.capacity.provisioned !== undefined : mode === "PROVISIONED";
@@ -130,7 +130,10 @@ function checkNewIndex(table: Table, { IndexName: name }: GlobalIndexMembers): v
     throw limitExceeded(`Number of global secondary indexes exceeds per-table limit of ${GLOBAL_INDEXES_MAX}`);
 }
 
-/** Only the definitions that the new index uses count: Amazon ignores the others. */
+/**
+ * Rejects a new index whose key gives another type to an existing key attribute. Only the attribute definitions that
+ * the new index uses are checked, because Amazon ignores the others.
+ */
 function checkKeepsTypes(table: Table, { hash, range }: KeySchema): void {
   const known = new Map(keyAttributesOf(table).map(({ name, type }) => [name, type]));
   if ([...hash, ...range].some(({ name, type }) => (known.get(name) ?? type) !== type))
@@ -143,7 +146,10 @@ function limitExceeded(what: string): DynamoError {
   return new DynamoError("LimitExceededException", `Subscriber limit exceeded: ${what}`);
 }
 
-/** @throws DynamoError */
+/**
+ * The table with its TTL attribute enabled or disabled. @throws DynamoError if that changes nothing, or another
+ * attribute is enabled
+ */
 export function withTtl(table: Table, attribute: string, isEnabled: boolean): Table {
   const { ttlAttribute: current } = table;
   if (current !== undefined && current !== attribute)

@@ -3,7 +3,10 @@ import { compareNumbers } from "./number.js";
 import { attributeOf, bytesOf, isKeyType, membersOf, scalarOf, typeOf } from "./value.js";
 import type { AttributeValue, Item, KeyType, SetType } from "./value.js";
 
-/** In UTF-8, the characters that JavaScript writes as two surrogates come after all others. */
+/**
+ * Maps a UTF-16 unit to a number that sorts in UTF-8 order, in which the characters that JavaScript writes as two
+ * surrogates come after all others.
+ */
 const rank = (unit: number): number => (unit >= 0xd800 && unit <= 0xdfff ? unit + 0x10000 : unit);
 
 function compareStrings(a: string, b: string): number {
@@ -13,15 +16,16 @@ function compareStrings(a: string, b: string): number {
   return at === length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
 }
 
-/** Strings by their UTF-8, numbers by value, binaries by unsigned bytes. */
+/** The comparison for each ordered type: strings by their UTF-8, numbers by value, and binaries by unsigned bytes. */
 const ORDER: Readonly<Record<KeyType, (a: string, b: string) => number>> = {
   S: compareStrings,
   N: compareNumbers,
-  // Of the longer one, only so much is decoded as can decide.
+  // The longer value is decoded only a little beyond the length of the shorter one, since the rest cannot affect the
+  // order.
   B: (a, b) => Buffer.compare(bytesOf(a.slice(0, b.length + 4)), bytesOf(b.slice(0, a.length + 4))),
 };
 
-/** The members of a set in their order. Numbers and binaries are decoded once, and not for each comparison. */
+/** Sorts the members of a set. Numbers and binaries are decoded once, and not for each comparison. */
 export function sortMembers(type: SetType, members: string[]): string[] {
   if (type === "SS") return members.sort(compareStrings);
   if (type === "NS") {
@@ -34,7 +38,10 @@ export function sortMembers(type: SetType, members: string[]): string[] {
     .map((bytes) => Buffer.from(bytes, "latin1").toString("base64"));
 }
 
-/** Negative, zero or positive. NaN if the types differ or have no order, so that every comparison with it is false. */
+/**
+ * Compares two values, and returns a negative number, zero or a positive number. It is NaN if their types differ or
+ * have no order, so that every comparison with the result is false.
+ */
 export function compareValues(a: AttributeValue, b: AttributeValue): number {
   const type = typeOf(a);
   return isKeyType(type) && type === typeOf(b) ? ORDER[type](scalarOf(a), scalarOf(b)) : Number.NaN;
@@ -58,11 +65,14 @@ export function equalItems(a: Item | undefined, b: Item | undefined): boolean {
   return names.length === namesIn(b).length && names.every((name) => equalValues(a[name], attributeOf(b, name)));
 }
 
-/** So many names or elements cost less to go through again than to remember. */
+/** Up to this many names or elements, going through them again is cheaper than caching a result. */
 export const FEW = 16;
 const manyNames = new WeakMap<Item, readonly string[]>();
 
-/** One wide map may be compared with each element of a list, or with each item of a page. */
+/**
+ * The attribute names of a map. They are cached for a large map, because it may be compared with each element of a
+ * list, or with each item of a page.
+ */
 export function namesIn(map: Item): readonly string[] {
   const names = manyNames.get(map) ?? Object.keys(map);
   if (names.length > FEW) manyNames.set(map, names);

@@ -17,8 +17,8 @@ export interface KeySchema {
 }
 
 /**
- * A text whose UTF-8 sorts as the values of one type do. For strings and binaries, the text of a prefix is a prefix
- * of the text. It has at most twice the value's bytes, or 43 for a number.
+ * Encodes a key value as a text whose UTF-8 sorts as the values of that type do. For strings and binaries, the text of
+ * a prefix is a prefix of the text. The text has at most twice the value's bytes, or 43 for a number.
  */
 export function keyText(value: KeyValue): string {
   if (value.N !== undefined) return sortableNumber(value.N);
@@ -33,7 +33,10 @@ export function keyValueOf(text: string, type: KeyType): KeyValue {
 export const KEY_BYTES_MAX = { hash: PARTITION_KEY_BYTES_MAX, range: SORT_KEY_BYTES_MAX };
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
-/** UTF-8 cannot tell lone surrogates apart, so two such keys would name one item. */
+/**
+ * Whether a string is invalid UTF-16. Such a key is rejected, because UTF-8 encodes all lone surrogates alike, so two
+ * different keys would name one item.
+ */
 const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && LONE_SURROGATE.test(S);
 
 /** Whether {@link checkKeyValue} accepts the value. */

@@ -40,7 +40,7 @@ function lastNotZero(text: string): number {
 
 /**
  * Writes 0.`digits` × 10 ^ `point` without an exponent. The exponent is checked first, since `1e999999999` would fill
- * the memory. Big could do this too, but takes seconds for an item full of long numbers.
+ * the memory. The library big.js could do this too, but takes seconds for an item full of long numbers.
  */
 function plain(digits: string, point: number): string {
   checkExponent(point - 1);
@@ -51,7 +51,10 @@ function plain(digits: string, point: number): string {
   return point >= digits.length ? digits.padEnd(point, "0") : `${digits.slice(0, point)}.${digits.slice(point)}`;
 }
 
-/** Throws instead of rounding. Amazon calls a result with too many digits an overflow, and also one that is too small. */
+/**
+ * The result of a sum or difference as canonical text. It throws instead of rounding. Amazon reports an overflow both
+ * for a result with too many digits and for one that is too small.
+ */
 function exactly(result: Big): string {
   if (result.c.length > NUMBER_DIGITS_MAX || result.e < NUMBER_EXPONENT_MIN) throw invalid(OVERFLOW);
   return readNumber(result.toString());
@@ -66,7 +69,10 @@ function pointOf(number: string): number {
   return point === -1 ? number.length : point;
 }
 
-/** Canonical numbers with the same sign and equally many digits before the point compare as text. */
+/**
+ * Compares two canonical numbers without parsing them. If they have the same sign and equally many digits before the
+ * point, they compare like their texts.
+ */
 export function compareNumbers(a: string, b: string): number {
   if (a === b) return 0;
   const negative = a.startsWith("-");
@@ -75,13 +81,17 @@ export function compareNumbers(a: string, b: string): number {
   return negative ? -byMagnitude : byMagnitude;
 }
 
-/** Amazon stores a byte for the exponent, one for each pair of digits counted from the point, and one for a minus. */
+/**
+ * A number's size by Amazon's rules: a byte for the exponent, one for each pair of digits counted from the point, and
+ * one for a minus.
+ */
 export function numberSize(number: string): number {
   if (number === "0") return 1;
   const point = pointOf(number);
   const isNegative = number.charCodeAt(0) === MINUS;
   let first = 0;
-  // The sign and the point come before zero in ASCII.
+  // Skips to the first significant digit. The minus and the point sort before "0" in ASCII, so one comparison skips
+  // them and the zeros.
   while (number.charCodeAt(first) <= ZERO) first++;
   return 2 + pairAt(first, point) - pairAt(lastNotZero(number), point) + (isNegative ? 1 : 0);
 }
@@ -91,8 +101,9 @@ const pairAt = (index: number, point: number): number => (index < point ? point 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
 
 /**
- * A text that sorts as the number does: `1` for zero, and for a positive number `2`, the exponent + 130 in three
- * digits, and the significant digits. A negative one has `0`, the complement of those, and `~`, since -1.2 > -1.23.
+ * A text that sorts as the number does. Zero is `1`. A positive number is `2`, then its exponent plus 130 in three
+ * digits, then its significant digits. A negative number is `0`, then the nines' complement of those digits, then `~`.
+ * That last character sorts after all digits, which puts -1.2 after -1.23.
  */
 export function sortableNumber(number: string): string {
   if (number === "0") return "1";

@@ -25,8 +25,9 @@ export const nestedTooDeeply = (): DynamoError =>
   );
 
 /**
- * The bytes that the lists, maps and sets of some values may still take. It is charged less than their size, but while
- * they are read, so that megabytes too many are refused unread. By default it is for the operands of one request.
+ * A size budget, in bytes, for the lists, maps and sets of values that are being validated. It is charged less than
+ * their real size, but while they are read, so that a value which is megabytes too large is rejected without reading
+ * all of it. The default is the budget for the operands of one request.
  */
 export class Allowance {
   constructor(private bytes = SUBSTITUTIONS_BYTES_MAX) {}
@@ -106,7 +107,10 @@ function readContent(type: ValueType, json: unknown, allowance: Allowance, level
   }
 }
 
-/** Each element takes a byte of its item, so millions of them are refused unread. */
+/**
+ * The elements of a list or a set. Each takes at least a byte of its item, so a list with more elements than an item
+ * has bytes is rejected before any is read.
+ */
 function elementsOf(json: unknown): readonly unknown[] {
   const elements = asArray(json);
   if (elements.length > ITEM_BYTES_MAX) throw itemTooLarge();
@@ -124,7 +128,8 @@ function readBinary(text: string): string {
   if (text.length % 4 !== 0) {
     throw unreadable(`Base64 encoded length is expected a multiple of 4 bytes but found: ${text.length}`);
   }
-  // Node.js skips what is not base64, so only the way back shows it.
+  // Node.js silently skips characters that are not base64, so the text is valid only if encoding the bytes again gives
+  // the same text.
   if (bytesOf(text).toString("base64") !== text) throw unreadable("Invalid Base64 character or padding");
   return text;
 }

@@ -4,7 +4,10 @@ import { remembered } from "../remembered.js";
 import { equalValues, FEW } from "./compare.js";
 import { bytesOf, isSetType, MEMBER_TYPE, scalarOf, typeOf, type AttributeValue } from "./value.js";
 
-/** V8 prepares only so many characters of what it searches. For a longer text, its time can grow with the product. */
+/**
+ * The longest substring for which V8's own search is used. V8 preprocesses only this many characters of it, and for a
+ * longer one its time can grow with the product of both lengths.
+ */
 const NATIVE_LENGTH_MAX = 250;
 
 const identityOf = (value: AttributeValue): string =>
@@ -15,7 +18,10 @@ const setOf = remembered((members: readonly string[]) => new Set(members));
 const asText = remembered((binary: AttributeValue) => bytesOf(scalarOf(binary)).toString("latin1"));
 const searchesIn = remembered((_parts: readonly unknown[]) => ({ count: 0 }));
 
-/** An expression can search one list 150 times. A table of its parts costs as much as several searches. */
+/**
+ * Counts a search in a list or set, and tells whether a hash set of its elements now pays. An expression can search one
+ * list 150 times, and building that set costs as much as several searches.
+ */
 const isSearchedOften = (parts: readonly unknown[]): boolean => parts.length > FEW && ++searchesIn(parts).count > 4;
 
 export function contains(whole: AttributeValue, part: AttributeValue): boolean {
@@ -36,10 +42,16 @@ export function beginsWith(whole: AttributeValue, start: AttributeValue): boolea
   return whole.B !== undefined && start.B !== undefined && asText(whole).startsWith(asText(start));
 }
 
-/** The search of Knuth, Morris and Pratt. */
+/**
+ * Whether `text` contains `part`. A long part is searched with the Knuth-Morris-Pratt algorithm, which takes linear
+ * time.
+ */
 function includes(text: string, part: string): boolean {
   if (part.length <= NATIVE_LENGTH_MAX || part.length > text.length) return text.includes(part);
-  /** For each length of a match, that of the longest shorter one which ends at the same place. */
+  /**
+   * The failure function: for each length of a partial match, the length of the longest shorter match that ends at the
+   * same place.
+   */
   const shorter = new Int32Array(part.length + 1);
   const extended = (matched: number, unit: number): number => {
     let length = matched;

@@ -11,7 +11,7 @@ function total<T>(parts: readonly T[], sizeOf: (part: T) => number): number {
   return bytes;
 }
 
-/** In bytes, without the attribute's name. */
+/** A value's size in bytes by Amazon's rules, without the attribute's name. */
 export function valueSize(value: AttributeValue): number {
   if (value.S !== undefined) return stringSize(value.S);
   if (value.N !== undefined) return numberSize(value.N);
@@ -24,7 +24,7 @@ export function valueSize(value: AttributeValue): number {
   return 1;
 }
 
-/** In bytes: names and values. */
+/** An item's size in bytes by Amazon's rules: its attribute names and their values. */
 export function itemSize(item: Item): number {
   let bytes = 0;
   for (const name in item) bytes += stringSize(name) + valueSize(item[name] as AttributeValue);

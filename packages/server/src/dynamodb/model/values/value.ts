@@ -1,6 +1,7 @@
 /**
- * DynamoDB's values, in the JSON of its wire. Values of these types are canonical (`read.ts` makes them so): numbers
- * are plain and trimmed, binaries are padded base64, and sets are sorted. Attributes keep the order they came in.
+ * DynamoDB's values, in the JSON form of its protocol. Values of these types are canonical (`read.ts` makes them so):
+ * numbers have no exponent and no needless zeros, binaries are padded base64, and sets are sorted. Attributes keep the
+ * order in which they came.
  */
 import { own, setOwn } from "../json.js";
 
@@ -22,10 +23,10 @@ export type ValueType = keyof Contents;
 export type KeyType = "S" | "N" | "B";
 export type SetType = "SS" | "NS" | "BS";
 
-/** Has exactly one member. */
+/** A typed value, such as `{"S":"a"}`. It has exactly one of the fields. */
 export interface AttributeValue extends Readonly<Partial<Contents>> {}
 
-/** An `S`, `N` or `B`. */
+/** A value of the type `S`, `N` or `B`, as keys have them. */
 export type KeyValue = AttributeValue;
 
 export interface Item {
@@ -53,8 +54,14 @@ export const membersOf = (value: AttributeValue): readonly string[] | undefined 
 
 export const bytesOf = (base64: string): Buffer => Buffer.from(base64, "base64");
 
-/** Use this and not `item[name]`: `constructor` is a legal name. */
+/**
+ * Reads an attribute. Use this instead of `item[name]`, which for the legal name `constructor` would find an inherited
+ * property.
+ */
 export const attributeOf: (item: Item, name: string) => AttributeValue | undefined = own;
 
-/** Use this and not an assignment: `__proto__` is a legal name. */
+/**
+ * Sets an attribute. Use this instead of an assignment, which for the legal name `__proto__` would replace the
+ * prototype.
+ */
 export const setAttribute: (item: Record<string, AttributeValue>, name: string, value: AttributeValue) => void = setOwn;
