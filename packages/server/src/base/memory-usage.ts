@@ -2,7 +2,10 @@
 
 let lastReading: NodeJS.MemoryUsage | undefined;
 
-/** On Linux, Node.js opens a file in `/proc` for each reading, and throws if it cannot. The last reading then stands in. */
+/**
+ * On Linux, Node.js opens a file in `/proc` for each reading, and throws if it cannot. This then returns the previous
+ * reading.
+ */
 export function memoryUsage(): NodeJS.MemoryUsage {
   try {
     lastReading = process.memoryUsage();

@@ -1,7 +1,7 @@
-/** Turns the answers of a node, which come by callback, into promises. */
+/** Turns the node's callback-style results into promises. */
 import type { Failure, Outcome, Reply } from "@kvorum/core";
 
-/** The node refused the request or failed. */
+/** A node's `Failure` as an exception: the node refused the request, or the request failed. */
 export class NodeFailure extends Error {
   override readonly name = "NodeFailure";
 
@@ -10,7 +10,7 @@ export class NodeFailure extends Error {
   }
 }
 
-/** The node's answer as a promise. @throws NodeFailure */
+/** Calls a function of the node that takes a callback, and returns its result as a promise. @throws NodeFailure */
 export function asked<T>(question: (reply: Reply<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     question((outcome: Outcome<T>) => {

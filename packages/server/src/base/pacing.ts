@@ -1,14 +1,17 @@
-/** Lets long work on the main thread pause, so that health checks, gossip and other requests go on (decision 80). */
+/**
+ * Time-slices long work on the main thread, so that health checks, gossip and other requests run between its steps
+ * (decision 80).
+ */
 import { setImmediate } from "node:timers";
 import { compute, type Computation, type Primitives, type Steps } from "@kvorum/core";
 import { asked } from "./node-failure.js";
 import { requestQueue } from "./request-queue.js";
 
-/** For all paced work together, in one turn of the event loop. */
+/** The time that all paced steps together may take in one turn of the event loop. */
 const SLICE_MS = 10;
 
 const waiting: (() => void)[] = [];
-/** Undefined until the turn's first step. */
+/** The time that paced steps have taken in this turn of the event loop. Undefined until the turn's first step. */
 let spentMs: number | undefined;
 
 function runWaiting(): void {
@@ -16,7 +19,8 @@ function runWaiting(): void {
     if (spentMs === undefined) setImmediate(nextTurn);
     const beforeMs = spentMs ?? 0;
     const fromMs = performance.now();
-    // A step that asks for another one must not run it itself.
+    // While a step runs, the slice counts as used up. So if the step calls `paced`, the new step is queued instead of
+    // running inside it.
     spentMs = Infinity;
     waiting.shift()?.();
     spentMs = beforeMs + performance.now() - fromMs;
@@ -24,7 +28,7 @@ function runWaiting(): void {
 }
 
 function nextTurn(): void {
-  // After a long step, sockets are read once more before the next one.
+  // After a very long step, skip one more turn, so that the event loop reads its sockets twice before the next step.
   if ((spentMs ?? 0) > 4 * SLICE_MS) {
     spentMs = SLICE_MS;
     return void setImmediate(nextTurn);
@@ -37,7 +41,10 @@ function nextTurn(): void {
 
 export const hasPacedWork = (): boolean => waiting.length > 0;
 
-/** Runs `step` at once if this turn has time left, and else in a later one. Steps run in the order of the calls. */
+/**
+ * Runs `step` at once if this turn of the event loop has time left in its slice, and otherwise in a later turn. Steps
+ * run in the order of the calls.
+ */
 export function paced<T>(step: () => T | Promise<T>): Promise<T> {
   return new Promise((resolve) => {
     waiting.push(() => resolve((async () => step())()));
@@ -52,13 +59,17 @@ export async function withPauses<T>(steps: Steps<T>): Promise<T> {
   }
 }
 
-/** In a worker process if the input is large, and else {@link paced}. workers/computations.ts must list it. @throws NodeFailure */
+/**
+ * Runs a computation in a worker process if its input is large, and otherwise on the main thread, {@link paced}. The
+ * computation must be listed in runtime/workers/computations.ts.
+ * @throws NodeFailure
+ */
 export function computed<Input, Result>(
   primitives: Primitives,
   computation: Computation<Input, Result>,
   input: Input,
 ): Promise<Result> {
   const run = (): Promise<Result> => asked((reply) => void compute(primitives, computation, input, reply));
-  // A node without workers runs in virtual time, which the real clock must not influence.
+  // A node without workers is a simulated one or a test's. Pacing would let the real clock influence its virtual time.
   return primitives.offload === undefined ? run() : paced(run);
 }

@@ -1,4 +1,7 @@
-/** The folder of this package, for its compiled modules and for the bundle that is made of them. */
+/**
+ * Finds this package's root directory. It searches upward, because the compiled modules and the bundle lie at different
+ * depths.
+ */
 import { existsSync } from "node:fs";
 
 function upward(folder: URL): URL {

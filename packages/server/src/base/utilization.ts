@@ -1,8 +1,14 @@
-/** Measures how busy this process is. In a busy one, saving processor time matters more than a few milliseconds of waiting. */
+/**
+ * Measures how busy this process's event loop is. In a busy process, saving CPU time matters more than a few
+ * milliseconds of latency.
+ */
 import { performance } from "node:perf_hooks";
 
 const MEASURED_MS = 100;
-/** After a pause, the last measurement says nothing about the requests that arrive now. So the next one is short. */
+/**
+ * The length of the next measurement after a time without calls. It is short, because a measurement of that idle time
+ * says nothing about the requests that arrive now.
+ */
 const AFTER_PAUSE_MS = 10;
 
 /** Returns a function that gives the share of recent time in which the event loop had work, from 0 to 1. */

@@ -1,4 +1,7 @@
-/** Addresses as flags and files contain them: `HOST:PORT`, with IPv6 addresses in brackets, such as `[::1]:7400`. */
+/**
+ * Parses and formats addresses as flags and config files write them: `HOST:PORT`, with IPv6 addresses in brackets, such
+ * as `[::1]:7400`.
+ */
 import { isIPv4, isIPv6 } from "node:net";
 
 export interface Address {

@@ -3,20 +3,26 @@
 export const ORIGIN_FORMS =
   "an origin without a path, such as https://app.example, https://*.app.example, http://127.0.0.1:3000 or capacitor://localhost";
 
-/** No page has such an origin of its own. All local files share one, and the others are the schemes of addresses that a page calls. */
+/**
+ * URL schemes that `--cors-origin` refuses, because they identify no web page: all local files share one origin, and
+ * `ws:`, `wss:` and `ftp:` are only addresses that a page calls.
+ */
 const NOT_OF_PAGES = new Set(["file:", "ws:", "wss:", "ftp:"]);
 
-/** The form in which browsers send this origin, with its wildcard. Undefined if the text is no origin of a page. */
+/**
+ * Normalizes an origin to the form in which browsers send it, keeping a wildcard. Undefined if the text is not a web
+ * page's origin.
+ */
 export function normalizedOrigin(written: string): string | undefined {
   const url = /^[a-z][a-z\d+.-]*:\/\/[^/?#@]+\/?$/i.test(written) ? URL.parse(written) : null;
   if (url === null || NOT_OF_PAGES.has(url.protocol)) return undefined;
-  // `url.origin` is "null" for the schemes of apps and extensions.
+  // The origin is built by hand, because `url.origin` is "null" for the schemes of mobile apps and browser extensions.
   return `${url.protocol}//${url.host.toLowerCase()}`;
 }
 
 /**
- * Why a normalized origin allows no page, or undefined. That only causes a warning, because the node's
- * other origins must go on working.
+ * The warning for an origin with a misplaced or too broad `*`, which matches no page; undefined for a valid origin. It
+ * is not an error, because the node's other origins must keep working.
  */
 export function wildcardProblem(origin: string): string | undefined {
   if (!origin.includes("*") || /^[^:]+:\/\/\*\.(localhost|[^*.:]+(\.[^*.:]+)+)(:\d+)?$/.test(origin)) return undefined;
@@ -30,7 +36,10 @@ export class AllowedOrigins {
     this.#origins = new Set(origins.map((origin) => origin.toLowerCase()).filter((origin) => !wildcardProblem(origin)));
   }
 
-  /** A wildcard stands for one or more labels, so it covers neither the domain itself nor another scheme or port. */
+  /**
+   * Whether a request's `Origin` header is allowed. A wildcard stands for one or more subdomain labels, so it matches
+   * neither the domain itself nor another scheme or port.
+   */
   has(header: string): boolean {
     const origin = header.toLowerCase();
     if (origin.includes("*")) return false;

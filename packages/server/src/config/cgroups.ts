@@ -1,17 +1,20 @@
 /**
- * Reads the memory limit that Linux's control groups put on this process (I982). `process.constrainedMemory()` would miss
- * the limit of a pod or a slice.
+ * Reads the memory limit that Linux's control groups (cgroups) put on this process (I982).
+ * `process.constrainedMemory()` would miss the limit of a parent group, such as a Kubernetes pod or a systemd slice.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 interface Mount {
   readonly point: string;
-  /** The group that is at the top of the mount. A container often sees only its own group and those below it. */
+  /**
+   * The path of the cgroup that appears as the mount's root. A container often sees only its own group and those below
+   * it.
+   */
   readonly group: string;
 }
 
-/** The lowest limit of the process's group and of those above it, in bytes; Infinity if there is none. */
+/** The lowest memory limit of the process's cgroup and of its ancestors, in bytes; Infinity if there is none. */
 export function cgroupMemoryLimit(root: string): number {
   const limits: number[] = [];
   for (const line of textOf(root, "proc/self/cgroup").split("\n")) {
@@ -26,12 +29,16 @@ export function cgroupMemoryLimit(root: string): number {
 
 function limitsIn(folder: string, version: 1 | 2): number[] {
   if (version === 2) return ["memory.max", "memory.high"].map((file) => Number(textOf(folder, file)));
-  // This line includes the limits of parents that a container cannot see. Version 2 has nothing like it.
+  // In cgroup v1, this line of `memory.stat` includes the limits of ancestors that a container cannot see. Cgroup v2
+  // has no such line.
   const [, inherited] = /^hierarchical_memory_limit (\d+)$/m.exec(textOf(folder, "memory.stat")) ?? [];
   return [Number(textOf(folder, "memory.limit_in_bytes")), Number(inherited)];
 }
 
-/** Where the groups of the memory controller are mounted; the usual place if the system does not say. */
+/**
+ * Finds the mounts of the cgroup file system that have the memory controller. If `mountinfo` lists none, it assumes the
+ * usual path.
+ */
 function mountsOf(root: string, version: 1 | 2): Mount[] {
   const mounts = textOf(root, "proc/self/mountinfo")
     .split("\n")
@@ -45,7 +52,7 @@ function mountsOf(root: string, version: 1 | 2): Mount[] {
   return mounts.length > 0 ? mounts : [{ point: `/sys/fs/cgroup${version === 1 ? "/memory" : ""}`, group: "/" }];
 }
 
-/** The folders of a group and of its parents, as far as the mount has them. */
+/** The directories of a cgroup and of those of its ancestors that are visible in the mount. */
 function foldersOf(group: string, mount: Mount): string[] {
   const names = namesIn(group);
   const top = namesIn(mount.group);

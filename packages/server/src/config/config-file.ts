@@ -5,12 +5,18 @@ import { parse as parseToml, TomlError } from "smol-toml";
 import { ConfigError } from "./config-error.js";
 import { savedText } from "./typed-text.js";
 
-/** Each finds strings, which stay, and what counts as white space: the no-break spaces of text from a web page, and in JSON comments and last commas. */
+/**
+ * These patterns replace with spaces what the parsers would refuse: no-break spaces, which come with text copied from a
+ * web page, and in JSON also comments and trailing commas. Their first group matches string literals, which must stay
+ * as they are.
+ */
 const TOML_SPACE = /("(?:[^"\\\n]|\\.)*"|'[^'\n]*')|\u00a0/g;
 const JSON_SPACE = /("(?:[^"\\\n]|\\.)*")|\u00a0|\/\/.*|\/\*[^]*?\*\//g;
 const LAST_COMMA = /("(?:[^"\\\n]|\\.)*")|,(?=\s*[\]}])/g;
 
-/** @throws ConfigError */
+/**
+ * Returns the file's settings by name, not yet validated. @throws ConfigError if the file is unreadable or malformed
+ */
 export function readConfigFile(path: string): object {
   let text: string;
   try {
@@ -40,7 +46,10 @@ function parseJson(text: string): unknown {
   return JSON.parse(json);
 }
 
-/** As many spaces as there were characters, so that an error names the right place. */
+/**
+ * Keeps a string literal, and replaces any other match by as many spaces, so that a parse error still names the right
+ * line and column.
+ */
 function keptOrSpace(found: string, string: string | undefined): string {
   return string ?? found.replace(/./g, " ");
 }

@@ -1,4 +1,7 @@
-/** Writes durations, and gives their form to the HTTP API. `parseDuration` and `parseLifetime` of the core read them. */
+/**
+ * Formats durations, and defines the pattern by which the HTTP API accepts them. The core's `parseDuration` and
+ * `parseLifetime` parse them.
+ */
 
 const unitMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
 
@@ -10,5 +13,7 @@ export function formatDuration(ms: number): string {
   return `${ms}ms`;
 }
 
-/** A lifetime that is no plain number of seconds. */
+/**
+ * The pattern of a time to live that is not a plain number of seconds: `none`, or a duration with units, such as `10m`.
+ */
 export const LIFETIME = /^(none|None|NONE|\d[\d. ]*[A-Za-z][\d. A-Za-z]*)$/;

@@ -1,6 +1,6 @@
 /**
- * Safe by default: other machines reach a node only if it asks for tokens and uses TLS, or if its operator has said that
- * everybody may (I162).
+ * Makes a node safe by default: it listens for other machines only if it requires tokens and uses TLS, or if its
+ * operator has passed `--insecure` (I162).
  */
 import { formatAddress, isLoopback, type Address } from "./address.js";
 import { ConfigError } from "./config-error.js";
@@ -31,7 +31,10 @@ export function refuseExposure(config: Exposure): void {
   throw new ConfigError(`${problem}, or allow unprotected access with --insecure; see docs/guide/access.md`);
 }
 
-/** The proxy may provide TLS, so only tokens are needed. */
+/**
+ * Whether `--http-hosts` lets other machines in through a proxy without a token. TLS is not required here, because the
+ * proxy may provide it.
+ */
 function isOpenToProxy(config: Exposure): boolean {
   return (config.httpHosts ?? []).length > 0 && missing(config).includes(REQUIRE_AUTH);
 }
@@ -42,7 +45,7 @@ function addressForOthers({ http, listen, dynamodb }: Exposure): Address | undef
 
 function missing({ auth, joinToken, tls, tlsOptional }: Exposure): readonly string[] {
   return [
-    // Only a cluster that asks for tokens gives a join token.
+    // A join token implies authentication, because only a cluster that requires tokens issues one.
     ...(auth || joinToken !== undefined ? [] : [REQUIRE_AUTH]),
     ...(tls === undefined ? ["encrypt with --tls"] : tlsOptional ? ["leave out --tls-optional"] : []),
   ];

@@ -1,4 +1,4 @@
-/** Finds how much memory a node may take, and from that the default of `--memory` (I581). */
+/** Finds out how much memory a node may use, and derives the default of `--memory` from that (I581). */
 import { totalmem } from "node:os";
 import { MEMORY_BYTES_AMPLE, MEMORY_BYTES_MIN } from "@kvorum/core/checks";
 import { cgroupMemoryLimit } from "./cgroups.js";
@@ -6,24 +6,28 @@ import { ConfigError } from "./config-error.js";
 import { formatSize } from "./size.js";
 
 const MIB = 1024 * 1024;
-/** What a node needs beside its budget: Node.js, and the index of a million keys. */
+/**
+ * The memory that a node needs in addition to its `--memory` budget: for Node.js itself, and for the index of a million
+ * keys.
+ */
 const BESIDE_BYTES = 192 * MIB;
 
 export interface AvailableMemory {
   readonly bytes: number;
-  /** A service of systemd with `MemoryMax` counts as a container. */
+  /** What sets the limit. Any cgroup counts as a container, also a systemd service with `MemoryMax`. */
   readonly of: "container" | "machine";
 }
 
-/** The limit of this process's cgroups, or else the machine's memory. */
+/** The memory limit of this process's cgroups, or the machine's memory if that is lower. */
 export function availableMemory(root = "/", machineBytes = totalmem()): AvailableMemory {
   const bytes = Math.min(machineBytes, cgroupMemoryLimit(root));
   return { bytes, of: bytes < machineBytes ? "container" : "machine" };
 }
 
 /**
- * The budget of each of `nodes` that share the memory. Half is left to the index of keys and to the system's cache of
- * files. Only in a container does it grow beyond what the buffers can use, because a machine has other programs too.
+ * The default `--memory` budget, in bytes, for each of `nodes` that share the available memory. At least half is left
+ * for the index of keys and the operating system's page cache. On a machine the budget ends at `MEMORY_BYTES_AMPLE`,
+ * because other programs need memory too. In a large container it grows to a quarter of the limit.
  */
 export function defaultMemory({ bytes, of }: AvailableMemory, nodes = 1): number {
   const own = bytes / nodes;
@@ -32,8 +36,8 @@ export function defaultMemory({ bytes, of }: AvailableMemory, nodes = 1): number
 }
 
 /**
- * Returns a warning if `nodes` with this budget leave too little for Node.js and their keys.
- * @throws ConfigError if one budget alone is more than there is
+ * Returns a warning if `nodes` with this budget each leave too little memory for Node.js and the index of keys.
+ * @throws ConfigError if a single budget exceeds the available memory
  */
 export function checkMemory(budgetBytes: number, available: AvailableMemory, nodes = 1): string | undefined {
   if (nodes * (budgetBytes + BESIDE_BYTES) <= available.bytes) return undefined;

@@ -1,4 +1,7 @@
-/** What a node must know to run. These types import nothing but types of ours: programs that use `open` compile them. */
+/**
+ * The validated configuration of a node. This file imports only Kvorum's own types, because programs that use `open`
+ * compile against it.
+ */
 import type { LogLevel } from "@kvorum/core";
 import type { Address } from "./address.js";
 import type { Engine } from "./engine.js";
@@ -10,21 +13,27 @@ export interface NodeConfig {
   readonly name: string;
   readonly data: string;
   readonly zone: string;
-  /** Move this member to `zone` if it has joined in another. */
+  /** Move this member to `zone` if it has joined its cluster in another zone. */
   readonly changesZone?: boolean;
-  /** Left out if not set: a new member then has the default, and any other keeps its weight. */
+  /**
+   * The member's share of the data, relative to the others. If it is not set, a new member gets the default, and an
+   * existing one keeps its weight.
+   */
   readonly weight?: number;
-  /** Give this member `weight` if it has joined with another. */
+  /** Change this member's weight to `weight` if it has joined its cluster with another one. */
   readonly changesWeight?: boolean;
   readonly http: Address;
   readonly listen: Address;
-  /** Where DynamoDB's API is served, if it is. */
+  /** The address of the DynamoDB API. Without it, that API is not served. */
   readonly dynamodb?: Address;
-  /** The settings of tables for which the operator vouches. */
+  /**
+   * What the operator declares to provide outside of Kvorum: encrypted disks, or backups. DynamoDB tables then accept
+   * and report those settings.
+   */
   readonly dynamodbProvided?: readonly ("encryption" | "recovery")[];
-  /** The account in ARNs, if it is not made from the cluster's id. */
+  /** The AWS account id in ARNs. Without it, one is derived from the cluster's id. */
   readonly dynamodbAccount?: string;
-  /** The address that this node tells others; undefined for the one it listens on. */
+  /** The peer address that this node tells the other members. Undefined to tell them the one that it listens on. */
   readonly advertise: Address | undefined;
   readonly httpAdvertise: Address | undefined;
   readonly seeds: readonly Address[];
@@ -32,12 +41,15 @@ export interface NodeConfig {
   readonly httpHosts: readonly string[];
   /** Origins of web pages that may use this node. */
   readonly corsOrigins: readonly string[];
-  /** Undefined if not set: the node then takes the cluster's value, or the default if it founds the cluster. */
+  /**
+   * The number of partitions in the ring. If it is undefined, the node takes its cluster's number, or the default when
+   * it bootstraps a cluster.
+   */
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
-  /** Ask for tokens. */
+  /** Require a token for every request. */
   readonly auth: boolean;
-  /** The folder with this node's certificate; undefined for connections without TLS. */
+  /** The directory with this node's TLS certificate. Undefined to run without TLS. */
   readonly tls: string | undefined;
   readonly tlsOptional: boolean;
   /** Other machines may use this node without tokens or TLS. */
@@ -50,17 +62,23 @@ export interface NodeConfig {
   readonly handoffIntervalMs: number;
   readonly hintTtlMs: number;
   readonly slowRequestMs: number;
-  /** After it was told to stop, the node goes on answering until no request has come for this long. */
+  /** After the node is told to stop, it keeps serving until no request has arrived for this long. */
   readonly drainMs: number;
   readonly logFormat: LogFormat;
   readonly logLevel: LogLevel;
   readonly reapIntervalMs: number;
   readonly messageLifeMs: number;
-  /** How long discarded candidates, and overwritten values of last-write-wins buckets, are kept; 0: not at all. */
+  /**
+   * How long the node keeps the values that were discarded from conflicts or overwritten under last-write-wins. With 0
+   * it keeps none.
+   */
   readonly lwwHistoryMs: number;
-  /** The budget of all caches and buffers; undefined to follow the container's limit. */
+  /**
+   * The memory budget of all caches and buffers. Undefined to derive it from the container's limit or the machine's
+   * memory.
+   */
   readonly memoryBytes?: number | undefined;
-  /** Replaces the order's share of it. */
+  /** The memory for the sorted index. It overrides that index's share of `memoryBytes`. */
   readonly orderBytes?: number | undefined;
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;

@@ -12,30 +12,33 @@ import type { NodeConfig } from "./node-config.js";
 import { settingNames, settingOf } from "./settings.js";
 
 /**
- * Durations are texts such as `200ms`, `10s` or `3h`. Addresses are `host:port`; port 0 lets the system choose a free
- * one.
+ * The settings of an embedded node. Durations are texts such as `200ms`, `10s` or `3h`. Addresses are `host:port`; port
+ * 0 lets the system choose a free one.
  */
 export interface NodeOptions {
-  /** The data folder. It is created if it does not exist. Only one process at a time can open it. */
+  /** The data directory. It is created if it does not exist. Only one process at a time can open it. */
   readonly data: string;
-  /** The member's name (default `n1`). A folder must always be opened under the same name. */
+  /** The node's name (default `n1`). A data directory must always be opened under the same name. */
   readonly name?: string | undefined;
   /**
-   * The address at which members and clients reach this node. Without it the node runs alone: it opens no port and
-   * connects only to the sites of its links.
+   * The address at which other nodes and clients reach this node. Without it the node runs alone: it opens no peer
+   * port, and connects only to the sites of its links.
    */
   readonly listen?: string | undefined;
   /** The address for HTTP, including metrics. Without it the node does not serve HTTP. */
   readonly http?: string | undefined;
-  /** The address for DynamoDB's API. Without it the node does not serve that. */
+  /** The address for the DynamoDB API. Without it the node does not serve that API. */
   readonly dynamodb?: string | undefined;
-  /** States that the disks are encrypted, or that backups are taken. Tables then take and show these settings. */
+  /**
+   * Declares that you encrypt the disks (`encryption`) or take backups (`recovery`), so that DynamoDB tables accept and
+   * report these settings.
+   */
   readonly dynamodbProvided?: readonly ("encryption" | "recovery")[] | undefined;
-  /** The twelve digits of the account in ARNs (default: made from the cluster's id). */
+  /** The twelve digits of the account id in ARNs (default: derived from the cluster's id). */
   readonly dynamodbAccount?: string | undefined;
   /**
-   * Addresses of members through which a new node joins their cluster. Without seeds, a node with a new folder founds a
-   * cluster.
+   * The peer addresses of nodes through which a new node joins their cluster. Without seeds, a node with a new data
+   * directory bootstraps its own cluster.
    */
   readonly seeds?: readonly string[] | undefined;
   /** Further host names by which HTTP clients reach this node, such as a load balancer's. */
@@ -43,37 +46,46 @@ export interface NodeOptions {
   /** Origins of web pages that may use this node over HTTP, such as `https://app.example`. */
   readonly corsOrigin?: readonly string[] | undefined;
   readonly zone?: string | undefined;
-  /** A whole number (default 1). With weight N, the node gets N times the share of one with weight 1. */
+  /**
+   * The node's capacity, as a whole number (default 1). With weight N, it gets N times the data of a node with weight
+   * 1.
+   */
   readonly weight?: number | undefined;
-  /** Gives `weight` to a node that has joined with another weight, which moves replicas. Without it, the node keeps its weight. */
+  /**
+   * Applies `weight` to a node that has joined with another weight, which moves replicas. Without this option, the node
+   * keeps its weight.
+   */
   readonly changeWeight?: boolean | undefined;
-  /** The address that this node tells others, if they cannot reach it at `listen`. */
+  /** The peer address that this node tells the other nodes, if they cannot reach it at `listen`. */
   readonly advertise?: string | undefined;
   readonly httpAdvertise?: string | undefined;
   /**
-   * Used only when a cluster is founded: the number of partitions of the ring (default 256), and of replicas of each
-   * key (N, default 3).
+   * The number of partitions of the ring (default 256). Like `replicas`, the number of replicas of each key (N, default
+   * 3), it applies only to a new cluster.
    */
   readonly partitions?: number | undefined;
   readonly replicas?: number | undefined;
-  /** Asks for tokens. Once one member was started with it, the whole cluster does so for good. */
+  /**
+   * Requires authentication with tokens. Once one node has started with this, it applies to the whole cluster
+   * permanently.
+   */
   readonly auth?: boolean | undefined;
-  /** The folder with this node's certificate (`ca.crt`, `tls.crt`, `tls.key`), for HTTP and the peer port with TLS. */
+  /** Encrypts HTTP and the peer port with TLS, using `ca.crt`, `tls.crt` and `tls.key` from this directory. */
   readonly tls?: string | undefined;
-  /** Also accepts connections without TLS, while a running cluster turns it on. */
+  /** Also accepts connections without TLS, so that a running cluster can turn TLS on one node at a time. */
   readonly tlsOptional?: boolean | undefined;
   /** Lets other machines use this node without tokens or TLS. Without it, `open` refuses addresses that they can reach. */
   readonly insecure?: boolean | undefined;
-  /** Admits a new node to a cluster that asks for tokens. */
+  /** The token with which a new node joins a cluster that requires authentication. */
   readonly joinToken?: string | undefined;
-  /** The storage engine of a new data folder (default `log`). */
+  /** The storage engine of a new data directory (default `log`). */
   readonly engine?: Engine | undefined;
   /**
-   * One budget for all caches and buffers: bytes, or a text such as `512mb`; at least 64 MiB. The index of keys comes on
-   * top. The default follows the container's limit, or the machine's memory.
+   * One memory budget for all caches and buffers: a number of bytes, or a text such as `512mb`; at least 64 MiB. The
+   * index of keys needs additional memory. The default depends on the container's limit, or on the machine's memory.
    */
   readonly memory?: number | string | undefined;
-  /** Bytes, or a text such as `4MiB`. */
+  /** The maximum size of a value: a number of bytes, or a text such as `4MiB`. */
   readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
   /** The most bytes that all siblings of a key may have together, without the largest one. */
@@ -82,7 +94,10 @@ export interface NodeOptions {
   readonly antiEntropyInterval?: string | undefined;
   readonly handoffInterval?: string | undefined;
   readonly hintTtl?: string | undefined;
-  /** How long discarded candidates of documents, and overwritten values of last-write-wins buckets, can be viewed and restored (default `24h`); `0` keeps none. */
+  /**
+   * How long you can view and restore the values that were discarded from a document's conflicts, or overwritten in
+   * last-write-wins buckets (default `24h`). With `0`, none are kept.
+   */
   readonly lwwHistory?: string | 0 | undefined;
 }
 
@@ -94,7 +109,7 @@ export type OpenConfig = Omit<NodeConfig, "http" | "listen"> & {
 
 export const nodeOptionNames = settingNames.map(optionName);
 
-/** @throws ConfigError with one line that names the option and what is allowed */
+/** Validates the options of `open`. @throws ConfigError with one line that names the option and what is allowed */
 export function openConfigOf(options: NodeOptions): OpenConfig {
   const given = new Map<string, unknown>(Object.entries(options).filter(([, value]) => value !== undefined));
   const settings: Record<string, unknown> = { name: "n1" };
@@ -102,7 +117,7 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
     const value = given.get(optionName(name)) ?? settingOf(name).fallback;
     if (value !== undefined) settings[name] = value;
   }
-  // A program may compute a part of its memory, which is seldom a whole number.
+  // Round down, because a program may pass a fraction of its memory, which is seldom a whole number of bytes.
   if (typeof options.memory === "number") settings["memory"] = Math.floor(options.memory);
   const parsed = schema.safeParse(settings);
   if (!parsed.success) {
@@ -116,7 +131,8 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
       "seeds requires listen, because the other nodes must be able to reach this one; give listen as HOST:PORT",
     );
   }
-  // `kvorum start` has default addresses. An embedded node opens only the ports that were asked for.
+  // The schema has filled in the default addresses of `kvorum start`. They are removed below, because an embedded node
+  // opens only the ports that were asked for.
   const asked = toNodeConfig(parsed.data);
   if (asked.changesWeight === true && asked.weight === undefined)
     throw new ConfigError("changeWeight requires weight, the new weight of this node");

@@ -1,6 +1,6 @@
 /**
  * Collects a node's settings. Flags take precedence over environment variables, these over the configuration file, and
- * the file over defaults. For each value it is known where it comes from.
+ * the file over defaults. Each value keeps its origin, for error messages and `kvorum config`.
  */
 import { closest } from "@kvorum/core/checks";
 import { isWildcard, type Address } from "./address.js";
@@ -27,12 +27,18 @@ export interface ResolvedConfig {
   readonly raw: ReadonlyMap<SettingName, RawSetting>;
 }
 
-/** @throws ConfigError with one line that names the setting, its origin and what is allowed */
+/**
+ * Collects and validates the settings. @throws ConfigError with one line that names the setting, its origin and what is
+ * allowed
+ */
 export function resolveConfig(sources: ConfigSources): ResolvedConfig {
   return checkedConfig(givenSettings(sources));
 }
 
-/** The settings as their users wrote them. @throws ConfigError if there is an unknown one */
+/**
+ * Collects the settings as the user wrote them, without validating their values. @throws ConfigError for an unknown
+ * setting
+ */
 export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, RawSetting> {
   refuseUnknownVariables(env);
   const file = fileSettings(stringOf(flags.get("config")) ?? given(env[environmentName("config")]));
@@ -44,11 +50,11 @@ export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, R
   return raw;
 }
 
-/** @throws ConfigError like {@link resolveConfig} */
+/** Validates the result of {@link givenSettings}. @throws ConfigError like {@link resolveConfig} */
 export function checkedConfig(raw: ReadonlyMap<SettingName, RawSetting>): ResolvedConfig {
   const config = withReachableAddresses(toNodeConfig(parseSettings(raw)));
   refuseExposure(config);
-  // With --processes, the machine's name is the zone.
+  // With --processes, --zone may be left out, because the machine's name is then the zone.
   if (config.changesZone === true && raw.get("zone")?.origin === "default" && !raw.has("processes"))
     throw new ConfigError(`${raw.get("change-zone")?.origin} needs --zone, the zone to move this member to`);
   if (config.changesWeight === true && config.weight === undefined)
@@ -84,8 +90,8 @@ function parseSettings(raw: ReadonlyMap<SettingName, RawSetting>): Settings {
 }
 
 /**
- * A node that listens on all addresses of its machine must be told which one the others shall use. For HTTP, the host
- * of the peer address is used if no other is given.
+ * Checks that the node has addresses to advertise. A node that listens on a wildcard address, such as 0.0.0.0, must be
+ * told at which address the others can reach it. For HTTP, the default is the host of the peer address.
  */
 export function withReachableAddresses(config: NodeConfig): NodeConfig {
   const { listen, http, advertise = listen } = config;
@@ -105,7 +111,10 @@ function unreachable(name: "listen" | "http" | "advertise" | "http-advertise", {
   );
 }
 
-/** Variables that client commands, applications and tests read, and which are not settings of a node. */
+/**
+ * The `KVORUM_` variables that client commands, applications and tests read. They are not settings of a node, but no
+ * mistake either.
+ */
 const OTHER_VARIABLES = /^KVORUM_(URL$|TOKEN$|LINK_TOKEN$|GRANT_KEY$|WRITER$|CONFIG$|TEST_)/;
 /** Variables that Kubernetes and Docker set in containers for a service or link whose name begins with "kvorum". */
 const SERVICE_VARIABLES =

@@ -17,7 +17,7 @@ import { needsShell, typedPath } from "./typed-text.js";
 const HOUR_MS = 3_600_000;
 const PROCESSES_MAX = 99;
 
-/** A value that `parse` converts. If it cannot, `allowed` is the message. */
+/** A schema that converts its input with `parse`. If that returns undefined, `allowed` is the error message. */
 function parsed<In extends string | number | boolean, T>(
   input: z.ZodType<In, In>,
   allowed: string,
@@ -31,12 +31,15 @@ function parsed<In extends string | number | boolean, T>(
   });
 }
 
-/** A file may have a whole number for a text, as in `zone = 1`. White space around a text means nothing, such as the CR of an environment file. */
+/**
+ * A schema for a setting that is parsed from text. It also accepts a whole number, as in `zone = 1` in a config file.
+ * Surrounding white space is ignored, such as the carriage return that an environment file from Windows leaves.
+ */
 function text<T>(allowed: string, parse: (text: string) => T | undefined): z.ZodType<T, string | number> {
   return parsed(z.union([z.string(), z.int(allowed)], allowed), allowed, (given) => parse(String(given).trim()));
 }
 
-/** One of `words`, also with capitals. */
+/** A schema that accepts one of `words`, in upper or lower case. */
 function word<const T extends string>(words: readonly T[], allowed: string): z.ZodType<T, string | number> {
   return text(allowed, (written) => words.find((each) => each === written.toLowerCase()));
 }
@@ -108,7 +111,7 @@ function list<T>(what: string, item: z.ZodType<T, string | number>): z.ZodType<T
     .pipe(z.array(item));
 }
 
-/** Duplicates are removed. */
+/** The schema of `--seeds`: a list of addresses, from which duplicates are removed. */
 const seeds = list("HOST:PORT", address(1)).transform((found) => [
   ...new Map(found.map((seed) => [formatAddress(seed), seed])).values(),
 ]);

@@ -7,14 +7,14 @@ export interface Setting {
   /** What follows the flag in the help text, such as `<path>`. Undefined for a switch. */
   readonly argument?: string;
   readonly help: string;
-  /** The default, as a user would write it. */
+  /** The default value, as a user would write it. */
   readonly fallback?: string;
   /**
-   * Set for settings that differ between nodes, or that matter only when a cluster is founded. `kvorum dev` chooses
-   * them itself and passes all others on to its nodes.
+   * Set for settings that differ between nodes, or that matter only when a cluster is bootstrapped. `kvorum dev`
+   * chooses them itself, and passes all others on to its nodes.
    */
   readonly own?: true;
-  /** Its value is shown nowhere. */
+  /** Set for a setting whose value must not appear in messages or in the output of `kvorum config`. */
   readonly secret?: true;
 }
 
@@ -242,7 +242,7 @@ export function environmentName(setting: string): string {
   return `KVORUM_${setting.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** The value as the user wrote it, for the table of `kvorum config`. */
+/** A setting's value as the user wrote it, for error messages and the table of `kvorum config`. */
 export interface RawSetting {
   readonly value: unknown;
   /** Where the value comes from: `--http`, `KVORUM_HTTP`, `http in kvorum.toml` or `default`. */

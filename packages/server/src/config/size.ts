@@ -3,13 +3,14 @@
 const units = { TiB: 1024 ** 4, GiB: 1024 ** 3, MiB: 1024 * 1024, KiB: 1024, B: 1 } as const;
 
 /**
- * Returns undefined if `text` is not a size. `MB` and `M` are 1,024 KiB too, as in the settings of PostgreSQL and nginx: a limit that is read so refuses nothing
- * that its author meant to allow.
+ * Parses a size into bytes. Returns undefined if `text` is not a size. `MB` and `M` also mean 1,024 KiB, as in the
+ * settings of PostgreSQL and nginx: with the larger reading, a limit refuses nothing that its author meant to allow.
  */
 export function parseSize(text: string): number | undefined {
   const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmgt])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());
   if (match === null) return undefined;
-  // `512.000` may mean thousands of bytes. Other fractions come from scripts that compute a size.
+  // Refuse `512.000` without a unit, since the dot may be a thousands separator. Other fractions are accepted, because
+  // scripts that compute a size produce them.
   if (match[2] === undefined && /^\d{1,3}\.\d{3}$/.test(match[1] as string)) return undefined;
   return Math.round(Number(match[1]) * 1024 ** " kmgt".indexOf(match[2] ?? " "));
 }

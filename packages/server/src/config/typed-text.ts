@@ -1,24 +1,31 @@
-/** Paths and small text files as people type and save them. */
+/** Interprets paths as people type them, and small text files as their editors save them. */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 
 const HOME = /^(~|\$HOME|\$\{HOME\})(?=\/|$)/;
 
 /**
- * Does what a shell would have done, since none reads a config file, `--data=~/x` or an environment file: `~` is the home folder, and white space around
- * the path goes. A path that exists as it is written stays, because an earlier release may have put data there.
+ * Expands `~` and `$HOME`, and trims white space, because no shell does that for a config file, an environment file or
+ * `--data=~/x`. A path that exists exactly as it is written is not changed, because an earlier release may have put
+ * data there.
  */
 export function typedPath(path: string, home = homedir()): string {
   const meant = path.trim().replace(HOME, () => home);
   return meant === path || existsSync(path) ? path : meant;
 }
 
-/** Whether a path begins with something else that only a shell would replace, such as `~bob` or `$DATA`. */
+/**
+ * Whether a path begins with something that only a shell could expand, such as `~bob` or `$DATA`, and does not exist
+ * literally.
+ */
 export function needsShell(path: string): boolean {
   return /^[~$]/.test(path) && !existsSync(path);
 }
 
-/** Undefined unless the first bytes are a byte order mark of UTF-16, or two of its Latin letters. */
+/**
+ * Detects UTF-16 from a file's first bytes: a byte order mark, or two Latin letters with their zero bytes. Undefined
+ * for other encodings.
+ */
 export function utf16Of(head: Buffer): "utf-16le" | "utf-16be" | undefined {
   const begin = head.toString("hex", 0, 4);
   return /^(fffe|..00..00)/.test(begin) ? "utf-16le" : /^(feff|00..00)/.test(begin) ? "utf-16be" : undefined;

@@ -52,7 +52,8 @@ export class ClusterNode {
   /** Starts the node with its existing data. Resolves when it accepts requests. */
   async start(): Promise<void> {
     if (this.#child !== undefined) throw new Error(`${this.name} is running already`);
-    // With this option the node ends when its stdin closes. So it ends with the test's process, even if that crashes.
+    // With `--exit-with-parent` the node ends when its stdin closes. So it ends with the test's process, even if that
+    // crashes.
     const child = spawn(process.execPath, [program, "start", ...this.#args, "--exit-with-parent"], {
       stdio: ["pipe", "pipe", "pipe"],
       env: environment(),
@@ -97,7 +98,10 @@ export class ClusterNode {
   }
 }
 
-/** The environment without KVORUM_ variables: all nodes would use the same name, folder or address. */
+/**
+ * This process's environment without its `KVORUM_` variables, which would give all nodes the same name, data directory
+ * or address.
+ */
 function environment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("KVORUM_")));
 }

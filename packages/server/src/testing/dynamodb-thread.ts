@@ -1,6 +1,7 @@
 /**
- * The thread of `startDynamoDB`: a real node on a store in memory, with the DynamoDB API alone. It leaves out the REST API,
- * settings and metrics, whose libraries take longer to load than this takes to start. bundle.js makes one file of it.
+ * The worker thread of `startDynamoDB`: a real node on an in-memory store, which serves only the DynamoDB API. It
+ * leaves out the REST API, the settings and the metrics, whose libraries take longer to load than this node takes to
+ * start. bundle.js compiles it into one file.
  */
 import { getRandomValues, randomInt } from "node:crypto";
 import { parentPort, workerData } from "node:worker_threads";

@@ -1,5 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** A real cluster on this machine for the tests of programs: one process a node, on free ports, with data in a temporary folder. */
+/**
+ * A real cluster on this machine for the tests of applications: one process for each node, on free ports, with data in
+ * a temporary directory.
+ */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -18,7 +21,7 @@ export interface StartClusterOptions {
   readonly timeout?: number | undefined;
 }
 
-/** Short gossip intervals, so that tests wait less. */
+/** Flags for all nodes: a short gossip interval, so that tests wait less. */
 const QUICK = ["--gossip-interval", "200ms"];
 const TIMEOUT_MS = 60_000;
 
@@ -28,7 +31,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly #flags: readonly string[];
   readonly #timeoutMs: number;
 
-  /** @internal */
+  /** @internal Use {@link startCluster}. */
   constructor(folder: string, flags: readonly string[], timeoutMs: number) {
     this.#folder = folder;
     const needsJoinToken = flags.includes("--auth") && !flags.some((flag) => flag.startsWith("--join-token"));
@@ -51,7 +54,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.nodes.map(({ http }) => `http://${http}`);
   }
 
-  /** The addresses of DynamoDB's API on all nodes, for the `endpoint` of an SDK. */
+  /** The URLs of the DynamoDB API on all nodes, for the `endpoint` of an AWS SDK. */
   get dynamodbUrls(): readonly string[] {
     return this.nodes.map(({ dynamodb }) => `http://${dynamodb}`);
   }
@@ -73,8 +76,8 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * @internal Prepares nodes without starting them. The first one founds the cluster, the others join through those
-   * that exist.
+   * @internal Prepares `count` nodes without starting them. The cluster's first node bootstraps it, and each later one
+   * gets the earlier nodes as its seeds.
    */
   async plan(count: number): Promise<ClusterNode[]> {
     const ports = await freePorts(3 * count);
@@ -134,7 +137,7 @@ export async function startCluster(count = 3, options: StartClusterOptions = {})
   }
 }
 
-/** Opens all ports at the same time before it closes them, so that they differ. */
+/** Finds `count` free ports. It binds them all before it closes any, so that the system does not hand out one twice. */
 async function freePorts(count: number): Promise<number[]> {
   const servers = await Promise.all(Array.from({ length: count }, listening));
   const ports = servers.map((server) => (server.address() as AddressInfo).port);

@@ -6,14 +6,14 @@ import { Worker } from "node:worker_threads";
 import { packageFolder } from "../base/package-folder.js";
 
 export interface StartDynamoDBOptions {
-  /** On 127.0.0.1 (default: a free one). */
+  /** The port to listen on at 127.0.0.1 (default: a free one). */
   readonly port?: number | undefined;
-  /** The twelve digits of the account in ARNs (default: zeros). */
+  /** The twelve digits of the account id in ARNs (default: zeros). */
   readonly account?: string | undefined;
 }
 
 export interface LocalDynamoDB extends AsyncDisposable {
-  /** For the `endpoint` of an SDK, such as `http://127.0.0.1:41234`. */
+  /** The URL for the `endpoint` of an AWS SDK, such as `http://127.0.0.1:41234`. */
   readonly endpoint: string;
   /** Closes the port and forgets all tables. Until then the process stays alive. */
   readonly close: () => Promise<void>;
@@ -33,7 +33,7 @@ export async function startDynamoDB(options: StartDynamoDBOptions = {}): Promise
   if (typeof account !== "string" || !/^\d{12}$/.test(account))
     throw new RangeError(`account is a string of twelve digits, not ${inspect(account)}`);
   const file = new URL("dist/bundle/dynamodb-thread.cjs", packageFolder);
-  // Without the test runner's flags and NODE_OPTIONS, whose loaders would slow the start.
+  // The thread gets neither the test runner's flags nor NODE_OPTIONS, whose module loaders would slow its start.
   const thread = new Worker(file, { workerData: { port, account }, execArgv: [], env: {} });
   const [endpoint] = (await once(thread, "message")) as [string];
   const close = async (): Promise<void> => {

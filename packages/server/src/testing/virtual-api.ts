@@ -1,4 +1,4 @@
-/** The DynamoDB API at a node in virtual time. Requests go straight to the operations, without HTTP. */
+/** Runs DynamoDB operations on a simulated node. Requests go straight to the operations, without HTTP. */
 import { everyone, limits } from "@kvorum/core";
 import { type Context, type Operation, perform } from "../dynamodb/api/operation.js";
 import { operations, streamOperations } from "../dynamodb/api/operations/all.js";
@@ -7,20 +7,20 @@ import { DynamoError, UnconfirmedRefusal } from "../dynamodb/model/errors.js";
 import { RequestReads, type ReadRoom } from "../network/http/reading.js";
 import { NodeFailure } from "../base/node-failure.js";
 
-/** Only the operations on tables need `registry` and `sizes`. */
+/** The parts of a simulated node that the operations use. Only those that manage tables need `registry` and `sizes`. */
 export interface VirtualApi
   extends Pick<Context, "node" | "primitives" | "clock" | "catalog">, Partial<Pick<Context, "registry" | "sizes">> {
   readonly reads: ReadRoom;
 }
 
-/** What an SDK says about a request. */
+/** What an AWS SDK sends in its headers to identify a retry: the invocation's id, and the number of the attempt. */
 export interface Attempt {
   readonly id?: string;
   readonly attempt?: number;
   readonly hasFixedId?: boolean;
 }
 
-/** An operation's answer, or its error's members with its type as `error`. */
+/** An operation's response. For a failure, it has the error's fields, with the error's type as `error`. */
 export type Answer = Record<string, unknown>;
 
 export const HELD_MS = 20_000;

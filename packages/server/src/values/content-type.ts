@@ -1,4 +1,4 @@
-/** The type of a value whose writer gave none, for HTTP and the command line. */
+/** Chooses the content type of a value whose writer gave none, for HTTP and the command line. */
 import { isUtf8 } from "node:buffer";
 import { guessedTextType } from "@kvorum/core/checks";
 import { asBuffer } from "./value-document.js";

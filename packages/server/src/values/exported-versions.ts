@@ -1,15 +1,18 @@
-/** What an export has of a key's versions. */
+/** The form in which an export holds the versions of a key. */
 import { withSharedExpiry, type Sibling } from "@kvorum/core";
 import { asBuffer, valueDocument, type ValueDocument } from "./value-document.js";
 
 export interface ExportedVersion extends ValueDocument {
   readonly contentType: string;
   readonly expires?: number | undefined;
-  /** In base64 (design/formats/history.md). */
+  /** The version's change record, which three-way merges need, in base64 (design/formats/history.md). */
   readonly history?: string | undefined;
 }
 
-/** `merging`: the settings in the response that had the versions. */
+/**
+ * Converts a key's versions for an export. `merging` is the merge settings that came in the same response. They say
+ * from when concurrent edits share one expiry time.
+ */
 export function exportedVersions(
   versions: readonly Sibling[],
   histories: readonly Uint8Array[],

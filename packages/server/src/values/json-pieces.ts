@@ -1,12 +1,18 @@
-/** Prints a document in pieces. As one string, a large answer would take long, and up to twelve times its values' size of the heap. */
+/**
+ * Serializes a JSON response in pieces. Built as one string, a large response would block the event loop for long, and
+ * take up to twelve times the size of its values on the heap.
+ */
 import { withoutPause, type Steps } from "@kvorum/core";
 import { asBuffer } from "./value-document.js";
 
-/** A part of a document that is JSON already. */
+/** A part of a response that is already serialized, and is inserted as it is. */
 export class RawJson {
   constructor(readonly bytes: Uint8Array) {}
 
-  /** Bytes cost a step of their own when pieces are joined, so a short part is text. */
+  /**
+   * The part as bytes, or as a string if it is short. `joining` takes a separate step for each piece of bytes, but
+   * concatenates strings.
+   */
   get piece(): string | Uint8Array {
     return this.bytes.length > SHORT_BYTES ? this.bytes : asBuffer(this.bytes).toString();
   }
@@ -18,9 +24,9 @@ const PIECE_CHARS = 256 * 1024;
 const SHORT_BYTES = 4 * 1024;
 const PART_CHARS = 16;
 
-/** The text of `JSON.stringify`, for plain data. */
+/** Yields the same text as `JSON.stringify` does for plain data, in pieces. */
 export function* jsonPieces(root: unknown): Pieces {
-  // Nested generators would pass each piece through all levels.
+  // An explicit stack is used, because nested generators would pass each piece up through all levels.
   const open = [partsOf(root)];
   for (let top = open[0]; top !== undefined; top = open.at(-1)) {
     const { done, value } = top.next();
@@ -46,7 +52,10 @@ function* partsOf(value: unknown): Generator<string | Uint8Array | { readonly pa
   yield isList ? "]" : "}";
 }
 
-/** An estimate, which stops when no room is left. */
+/**
+ * Subtracts an estimate of the value's length in JSON from `room`, in characters. It stops as soon as the result is 0
+ * or less, so that a large value is not traversed whole.
+ */
 function roomAfter(value: unknown, room: number): number {
   if (value instanceof RawJson) return 0;
   let left = room - PART_CHARS;
@@ -57,7 +66,10 @@ function roomAfter(value: unknown, room: number): number {
   return left;
 }
 
-/** Undefined if they are more than `bytesMax`. A short text takes one step. */
+/**
+ * Joins the pieces into one buffer, and yields between large chunks so that the caller can pause. Returns undefined as
+ * soon as the chunks exceed `bytesMax`.
+ */
 export function* joining(pieces: Pieces, bytesMax: number): Steps<Buffer | undefined> {
   const chunks: Uint8Array[] = [];
   let text = "";

@@ -1,4 +1,4 @@
-/** Bytes as JSON can have them. */
+/** Represents a value's bytes in JSON: as text if possible, and otherwise in base64. */
 import { isUtf8 } from "node:buffer";
 
 export interface ValueDocument {

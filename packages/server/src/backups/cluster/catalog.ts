@@ -1,6 +1,6 @@
 /**
- * The list of what a backup contains (design/formats/backup.md): one JSON file for each backup, which is written last. It
- * names the files of all members as lists of pieces, most of which were stored by earlier backups.
+ * The catalog of a backup (design/formats/backup.md): a JSON file that lists what the backup contains, and is written
+ * last. It describes each file of each member as a list of pieces, most of which were stored by earlier backups.
  */
 import { createHash } from "node:crypto";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -14,27 +14,39 @@ export const FILES_FOLDER = "files/";
 
 const storedName = z.string().regex(/^files\/(?:[A-Za-z0-9_-][A-Za-z0-9._-]*\/){2}[A-Za-z0-9][A-Za-z0-9._-]*$/);
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-/** A stretch of a member's file, which is one file in the place. */
+/** A piece: a range of bytes of a member's file, which the backup destination stores as one file of its own. */
 const piece = z.strictObject({
   bytes: z.int().nonnegative(),
-  /** Of the contents, before encryption. */
+  /** The checksum of the piece's bytes before encryption. */
   sha256,
-  /** Where its contents are. */
+  /** The path of the piece's file in the backup destination. */
   stored: storedName,
-  /** Size and checksum after encryption, with which the piece can be checked without the secret key. From format 2 on. */
+  /**
+   * The size and checksum of the piece after encryption, with which it can be verified without the secret key. Catalogs
+   * have this from format 2 on.
+   */
   encrypted: z.strictObject({ bytes: z.int().nonnegative(), sha256 }).optional(),
-  /** Its stamp in the place when its checksum was last known to be right. From format 2 on. */
+  /**
+   * The stamp that the destination listed for the piece (see `ListedFile.stamp`) when its checksum was last known to be
+   * right. While the stamp stays the same, the piece need not be read to verify it. Catalogs have this from format 2
+   * on.
+   */
   stamp: z.string().optional(),
 });
 const fileHead = {
   name: z.string().regex(BACKUP_FILE_NAME),
-  /** Set for a file that never changes again. */
+  /**
+   * Identifies the contents of a file that never changes again, such as a closed segment of the log. Other files have
+   * none.
+   */
   id: z.string().optional(),
 };
 const file = z
   .strictObject({ ...fileHead, bytes: z.int().nonnegative(), pieces: z.array(piece) })
   .refine(({ bytes, pieces }) => bytes === pieces.reduce((sum, each) => sum + each.bytes, 0));
-/** Up to format 2, each file is one piece. */
+/**
+ * A file in a catalog of format 1 or 2, where each file is stored as a single piece. It is converted to today's form.
+ */
 const wholeFile = piece
   .extend(fileHead)
   .transform(({ name, id, ...only }): StoredFile => ({ name, id, bytes: only.bytes, pieces: [only] }));
@@ -43,28 +55,39 @@ const membersWith = <File extends z.ZodType>(each: File) =>
 /** Partitions that have the same owners. */
 const partitionGroup = z.strictObject({
   count: z.int().positive(),
-  /** The owners, without those that were still receiving the data. */
+  /** The members that own these partitions, without those that were still receiving their data during the backup. */
   holders: z.array(z.string()),
-  /** Among so many of them, one has each write that a majority of the owners acknowledged. */
+  /**
+   * How many of the holders a backup must include, so that at least one of them has each write that a majority of the
+   * owners acknowledged.
+   */
   needed: z.int().positive(),
 });
 const backup = z.strictObject({
   format: z.literal([1, 2, CATALOG_FORMAT]),
   createdBy: z.string(),
-  /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
+  /** When the backup began, in ms since the epoch. It contains every write that was acknowledged before. */
   at: z.int().positive(),
-  /** Like `at`, but above that of all backups that were in the place, also after a clock was wrong. From format 2 on. */
+  /**
+   * The number by which backups are sorted. It is `at`, or higher if an existing backup had a higher number, so that a
+   * new backup counts as the newest also after a clock was wrong. Catalogs have this from format 2 on.
+   */
   order: z.int().positive().optional(),
   cluster: z.string(),
-  /** The member that answered at `--url`. */
+  /** The name of the member that the backup command reached at its `--url`. */
   via: z.string().optional(),
   /** The public keys for which the files are encrypted; none if they are not. */
   recipients: z.array(z.string()),
   members: membersWith(file),
   missing: z.array(z.strictObject({ name: z.string(), why: z.string() })),
-  /** From format 2 on. */
+  /**
+   * Which members owned which partitions, to judge a backup that lacks members. Catalogs have this from format 2 on.
+   */
   partitions: z.array(partitionGroup).optional(),
-  /** Whether the snapshots show one moment (I501). Earlier releases paused the members for that. From format 2 on. */
+  /**
+   * Whether the members' snapshots together show one moment (I501). The name comes from earlier releases, which paused
+   * the members for that. Catalogs have this from format 2 on.
+   */
   paused: z.boolean().optional(),
 });
 
@@ -75,24 +98,24 @@ export type StoredFile = z.infer<typeof file>;
 export type PartitionGroup = z.infer<typeof partitionGroup>;
 export type Backup = z.infer<typeof backup>;
 
-/** A catalog is damaged, or of another version. */
+/** A catalog is damaged, or has a newer format than this release can read. */
 export class CatalogError extends Error {
   override readonly name = "CatalogueError";
 }
 
-/** The name of a backup: its time in UTC. Names are in the order of their times. */
+/** The name of the backup that began at `at`: that time in UTC. So sorting the names sorts the backups by time. */
 export function backupName(at: number): string {
   return new Date(at).toISOString().replaceAll(":", "-");
 }
 
-/** The time that a name says, in ms since the epoch; undefined if it is no name of a backup. */
+/** The time in a backup's name, in ms since the epoch. Undefined if `name` is not the name of a backup. */
 export function timeOf(name: string): number | undefined {
   const match = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(name);
   const at = match === null ? Number.NaN : Date.parse(`${match[1]}:${match[2]}:${match[3]}`);
   return Number.isNaN(at) ? undefined : at;
 }
 
-/** The name of the backup that stored a file. */
+/** The name of the backup that uploaded the piece with the path `stored`. */
 export function storedBy(stored: string): string {
   return stored.slice(FILES_FOLDER.length).split("/")[0] ?? "";
 }
@@ -109,7 +132,10 @@ export function bytesOf(contents: Backup): number {
   return filesOf(contents).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** The catalogs of all backups, in the order of their times. `name` is that of the backup. */
+/**
+ * Lists the catalog files of all backups, oldest first. In each entry, `name` is the backup's name, not the file's
+ * path.
+ */
 export async function listCatalogs(store: BackupStore): Promise<readonly ListedFile[]> {
   return (await store.list(CATALOGS_FOLDER))
     .filter(({ name }) => name.endsWith(".json"))
@@ -118,7 +144,7 @@ export async function listCatalogs(store: BackupStore): Promise<readonly ListedF
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The names of all backups, in the order of their times. */
+/** The names of all backups, oldest first. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
   return (await listCatalogs(store)).map(({ name }) => name);
 }
@@ -143,7 +169,7 @@ export async function readBackupOf(store: BackupStore, name: string): Promise<Ba
 }
 
 export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
-  // Compressed, because this list is all that the backup of an idle cluster stores.
+  // The list of the members' files is compressed, because the catalog is all that a backup of an idle cluster stores.
   const document = { ...contents, members: gzipSync(JSON.stringify(contents.members)).toString("base64") };
   await putJson(store, `${CATALOGS_FOLDER}${backupName(contents.at)}.json`, {
     ...document,

@@ -1,28 +1,37 @@
-/** Which backup a restore takes. The newest one is not always the best. */
+/** Chooses the backup that a restore uses. That is not always the newest one, which may be incomplete or damaged. */
 import { DataFolderError } from "../../storage/data-folder/errors.js";
 import { backupName } from "./catalog.js";
 import { isGood } from "./coverage.js";
 import type { Judged, Place, Trouble } from "./place.js";
 
 export interface Wish {
-  /** In ms since the epoch. The backup of exactly this time is taken even if it is torn or a fragment. */
+  /**
+   * Use the newest good backup up to this time, in ms since the epoch. A backup of exactly this time is used even if it
+   * is `torn` or a `fragment` (see `State` in coverage.ts).
+   */
   readonly at?: number | undefined;
-  /** No older backup will do in the place of the one of `at`. */
+  /** Fail if there is no backup of exactly the time `at`, instead of using an older one. */
   readonly isExact?: boolean;
   readonly cluster?: string | undefined;
-  /** Take the newest torn backup, or else the newest fragment, if there is nothing better. */
+  /** If no backup is good, use the newest `torn` one, or else the newest `fragment`, instead of failing. */
   readonly orFlawed?: boolean;
 }
 
 export interface Found {
   readonly found: Judged;
-  /** The newer backups that were passed over, newest first, and why. */
+  /** The newer backups that could not be used, newest first, each with the reason. */
   readonly skipped: readonly Trouble[];
-  /** What would be taken for each other cluster of the place. Empty if the wish names a backup or a cluster. */
+  /**
+   * If the destination also has backups of other clusters: the newest good one of each. Empty if the caller has named a
+   * backup or a cluster.
+   */
   readonly others: readonly Judged[];
 }
 
-/** The newest backup that is whole or partial. @throws DataFolderError with what there is instead */
+/**
+ * Finds the newest backup that fits `wish` and is `whole` or `partial`.
+ * @throws DataFolderError if there is none, with a description of the backups that do exist
+ */
 export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> {
   const { at = Infinity, cluster } = wish;
   const refusal = (why: string): Error => new DataFolderError(`${place.store.place}: ${why}`);
@@ -70,12 +79,12 @@ export async function findBackup(place: Place, wish: Wish = {}): Promise<Found> 
 const TORN =
   "its members' snapshots are not of one moment, so transactions, streams and changes of tables may be restored in part";
 
-/** The state of a backup that is not whole, with the reason. */
+/** For messages: the state of a backup that is not `whole`, followed by what it lacks. */
 export function verdictOf(judged: Judged): string {
   return `${judged.state === "fragment" ? "a fragment" : judged.state}: ${lackOf(judged)}`;
 }
 
-/** What a backup that is not whole lacks, for people. */
+/** For messages: what a backup that is not `whole` lacks. */
 export function lackOf({ state, missing, partitions }: Judged): string {
   const members = `it lacks ${missing.map(({ name, why }) => `${name} (${why})`).join(", ")}`;
   if (state === "torn") return missing.length === 0 ? TORN : `${members}, and ${TORN}`;

@@ -1,20 +1,32 @@
-/** How good a backup is. Every decision about a backup uses this one verdict (I500). */
+/**
+ * Rates how completely a backup covers its cluster's data. Choosing, pruning and the exit codes all use this one rating
+ * (I500).
+ */
 import type { Backup, PartitionGroup } from "./catalog.js";
 
-/** From worst to best. */
+/** The ratings of a backup, from worst to best. */
 export const states = ["lost", "fragment", "torn", "partial", "whole"] as const;
 /**
- * - `whole`: all members.
- * - `partial`: not all members, but enough owners of each partition.
- * - `torn`: enough owners, but their snapshots do not fit together, so it may hold half a transaction.
- * - `fragment`: too few owners of some partitions.
- * - `lost`: no member.
+ * The rating of a backup.
+ *
+ * `whole`: it has all members.
+ *
+ * `partial`: it lacks members, but has enough replicas of each partition.
+ *
+ * `torn`: it has enough replicas, but their snapshots are not of one moment, so it may hold half of a transaction.
+ *
+ * `fragment`: it has too few replicas of some partitions.
+ *
+ * `lost`: it has no member.
  */
 export type State = (typeof states)[number];
 
 export interface Coverage {
   readonly state: State;
-  /** How many partitions have too few owners, and how many of those have none. Unknown for catalogs of format 1. */
+  /**
+   * The number of all partitions, of those with too few replicas in the backup (`short`), and of those with none
+   * (`absent`). Not set for a backup with all members or none, or for a catalog of format 1.
+   */
   readonly partitions?: { readonly all: number; readonly short: number; readonly absent: number };
 }
 
@@ -42,7 +54,7 @@ export function partitionGroups(
   return [...groups.values()];
 }
 
-/** What the members named in `present` have of the backup's cluster. */
+/** Rates a backup, given that only the files of the members in `present` can be restored. */
 export function coverageOf(backup: Backup, present: readonly string[]): Coverage {
   const coverage = ownersIn(backup, present);
   return backup.paused === false && isGood(coverage.state) ? { ...coverage, state: "torn" } : coverage;
@@ -52,7 +64,8 @@ function ownersIn({ members, missing, partitions }: Backup, present: readonly st
   const lacking = members.length + missing.length - present.length;
   if (lacking === 0) return { state: "whole" };
   if (present.length === 0) return { state: "lost" };
-  // Format 1 does not name the owners. With the default of three replicas, any one member can be spared.
+  // A catalog of format 1 does not list the partitions' owners. This assumes the default of three replicas, with which
+  // a backup may lack any one member.
   if (partitions === undefined) return { state: lacking === 1 ? "partial" : "fragment" };
   const counts = { all: 0, short: 0, absent: 0 };
   for (const { count, holders, needed } of partitions) {

@@ -1,4 +1,4 @@
-/** Backups in a folder, such as that of a mounted network disk. */
+/** A backup destination that is a directory, for example on a mounted network disk. */
 import { createReadStream } from "node:fs";
 import { open, readdir, rename, rm, rmdir, stat, type FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -9,7 +9,7 @@ import { unwritable } from "../../storage/data-folder/unwritable.js";
 import { CATALOGS_FOLDER } from "./catalog.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
-/** The end of the name of a file that is being written. A process that was killed may leave one behind. */
+/** The suffix of a file while it is being written. A process that was killed may leave such a file behind. */
 const UNFINISHED = ".part";
 
 const ATTEMPTS_MAX = 5;
@@ -27,7 +27,8 @@ export class FolderStore implements BackupStore {
     const path = join(this.place, name);
     const folder = dirname(path);
     const unfinished = `${path}${UNFINISHED}`;
-    // The place itself may belong to root, as the top of a volume does.
+    // New files get the owner of the catalogs' directory, because the destination's top directory may belong to root,
+    // as that of a mounted volume does.
     const owner = otherOwnerOf(join(this.place, CATALOGS_FOLDER));
     const file = await created(unfinished, owner);
     try {
@@ -50,7 +51,8 @@ export class FolderStore implements BackupStore {
   }
 
   async list(folder: string): Promise<readonly ListedFile[]> {
-    // Folder by folder, because another process may remove one meanwhile, and the others must still be listed.
+    // Each directory is read by a call of its own, because another process may remove one meanwhile, and the others
+    // must still be listed.
     const entries = (await readdir(join(this.place, folder), { withFileTypes: true }).catch(unlessGone)) ?? [];
     const listed = entries.map(async (entry): Promise<readonly ListedFile[]> => {
       const name = join(folder, entry.name);
@@ -66,7 +68,7 @@ export class FolderStore implements BackupStore {
   async remove(name: string): Promise<void> {
     const path = join(this.place, name);
     await rm(path, { force: true });
-    // Empty folders go too. Another file may be in it, so the first error ends this.
+    // Remove the parent directories that have become empty. `rmdir` fails at the first one that still has files.
     for (let folder = dirname(path); folder !== this.place; folder = dirname(folder)) {
       try {
         await rmdir(folder);
@@ -77,7 +79,10 @@ export class FolderStore implements BackupStore {
   }
 }
 
-/** Another process removes the folders that it has emptied, also between our making one and our opening the file. */
+/**
+ * Creates a file and its parent directories. It retries, because another process that prunes removes empty directories,
+ * and may do so between our creating the directory and our opening the file.
+ */
 async function created(path: string, owner: Owner | undefined): Promise<FileHandle> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -1,19 +1,27 @@
-/** What a backup need not fetch again: the pieces of each member's newest backup that are still in the place. */
+/**
+ * What an incremental backup need not download again: the pieces of each member's newest backup that the destination
+ * still has.
+ */
 import type { Held } from "../node/snapshot-port.js";
 import { BrokenBackupError, type StreamedFile } from "../node/read-backup.js";
 import type { Piece, StoredFile } from "./catalog.js";
 import { piecesToKeep } from "./pieces.js";
 import type { Cataloged, Place } from "./place.js";
 
-/** How many files a member is told that we have. A request with more would be too large for it. */
+/**
+ * The most ids of files that a request to a member lists as already stored. The member would refuse a larger request.
+ */
 const HAVE_MAX = 50_000;
 
-/** The first pieces of each file of a member. A file has its id only as long as it has all its pieces. */
+/**
+ * For each file of one member, the pieces at its start that the destination already holds. A file keeps its `id` only
+ * if all its pieces are there, because the member leaves out the whole file when it is sent that id.
+ */
 export class HeldFiles {
   static readonly none = new HeldFiles("", []);
   readonly #files: ReadonlyMap<string, StoredFile>;
 
-  /** `from`: the backup whose catalog names the pieces. */
+  /** `from` is the name of the backup whose catalog lists these pieces. */
   private constructor(
     readonly from: string,
     files: readonly StoredFile[],
@@ -21,7 +29,10 @@ export class HeldFiles {
     this.#files = new Map(files.map((file) => [file.name, file]));
   }
 
-  /** Looks in the newest of `backups` that has the member, and adds to `faults` why a piece can't be used. */
+  /**
+   * Collects the usable pieces from the newest of `backups` that includes the member. For each file with a missing or
+   * damaged piece, it adds the reason to `faults`.
+   */
   static async of(place: Place, backups: readonly Cataloged[], member: string, faults: string[]): Promise<HeldFiles> {
     const newest = backups.findLast(({ backup }) => backup.members.some(({ name }) => name === member));
     if (newest === undefined) return HeldFiles.none;
@@ -31,7 +42,8 @@ export class HeldFiles {
     for (const file of files) {
       const pieces: Piece[] = [];
       for (const piece of file.pieces.slice(0, kept.get(file))) {
-        // An encrypted file of format 1 can't be checked, so it is sent once more.
+        // A catalog of format 1 has no checksum with which to verify an encrypted file, so the member sends that file
+        // again.
         if (newest.backup.recipients.length > 0 && piece.encrypted === undefined) break;
         const fault = await place.faultOf(piece, newest.backup);
         if (fault !== undefined) {
@@ -49,7 +61,7 @@ export class HeldFiles {
     return [...this.#files.values()].flatMap(({ pieces }) => pieces);
   }
 
-  /** Each file up to its first piece that is not usable. */
+  /** Returns a copy in which each file ends before its first piece that `isUsable` rejects. */
   while(isUsable: (piece: Piece) => boolean): HeldFiles {
     const files = [...this.#files.values()].map((file) => {
       const end = file.pieces.findIndex((piece) => !isUsable(piece));
@@ -58,7 +70,7 @@ export class HeldFiles {
     return new HeldFiles(this.from, files);
   }
 
-  /** What the member is told. */
+  /** The held files and pieces, in the form in which the request for a snapshot tells them to the member. */
   get told(): Held {
     const files = [...this.#files.values()];
     return {
@@ -69,7 +81,10 @@ export class HeldFiles {
     };
   }
 
-  /** The pieces that the member has left out of a file. @throws BrokenBackupError if we do not have them */
+  /**
+   * The stored pieces that supply the bytes which the member has left out at the start of a file.
+   * @throws BrokenBackupError if the member has left out bytes that we do not hold
+   */
   leftOutOf({ name, id, isHeld, heldBytes }: StreamedFile): Piece[] {
     const file = this.#files.get(name);
     const pieces: Piece[] = [];

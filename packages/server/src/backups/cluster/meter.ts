@@ -1,4 +1,4 @@
-/** Counts and hashes bytes on their way to or from a place. */
+/** Counts and hashes the bytes of a stream on their way to or from the backup destination. */
 import { createHash } from "node:crypto";
 
 export interface Measure {

@@ -1,4 +1,4 @@
-/** Opens the place that a user has named for backups. */
+/** Opens the backup destination that a user has named. */
 import { resolve } from "node:path";
 import { ConfigError } from "../../config/config-error.js";
 import { FolderStore } from "./folder-store.js";
@@ -7,8 +7,8 @@ import type { BackupStore } from "./store.js";
 const S3_ADDRESS = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,62})(?:\/([A-Za-z0-9._/-]*))?$/;
 
 /**
- * Opens `place`: a folder, or `s3://BUCKET/FOLDER` with the environment variables and profiles of the AWS command line.
- *
+ * Opens the backup destination `place`: a directory, or `s3://BUCKET/FOLDER`. S3 is configured by the environment
+ * variables and profiles of the AWS command line.
  * @throws ConfigError with what is wrong or missing
  */
 export async function openStore(
@@ -29,12 +29,15 @@ export async function openStore(
     );
   }
   const address = { bucket, folder: plainFolder(folder, place) };
-  // Loaded here, because backups into a folder need no client for S3.
+  // Imported only here, so that a backup into a directory does not load the AWS SDK.
   const { S3Store } = await import("./s3-store.js");
   return new S3Store(place, address, env);
 }
 
-/** Resolves `.` and `..`. Servers and proxies do so in the path of a file, but not in the prefix of a listing. */
+/**
+ * Resolves `.` and `..` in an S3 path. Servers and proxies resolve them in an object's path, but not in the prefix of a
+ * listing, so a listing would not find the files that were uploaded.
+ */
 function plainFolder(folder: string, place: string): string {
   const parts: string[] = [];
   for (const part of folder.split("/")) {

@@ -1,24 +1,31 @@
 /**
- * Bounds the number of pieces in a backup (I961). Each backup adds a piece to a file that has grown, and each piece costs
- * a request at a restore, and an entry in each catalog and listing. So from time to time a backup does not count on
- * some pieces: the member sends their bytes again, and they are stored as one piece.
+ * Bounds the number of pieces in a backup (I961). Each incremental backup stores the new bytes of a file that has grown
+ * as one more piece, and each piece costs a request in a restore, and an entry in each catalog and listing. So from
+ * time to time a backup does not reuse some pieces: the member sends their bytes again, and they are stored as a single
+ * piece.
  */
 
-/** The most pieces of one file. */
+/** The most pieces that one file may consist of. */
 export const PIECES_MAX = 100;
-/** A member's closed files may together have so many pieces beyond one each, and one more for each {@link SPARE_BYTES}. */
+/**
+ * A closed file is one that never changes again. Beyond one piece each, a member's closed files may together have this
+ * many extra pieces, and one more for each {@link SPARE_BYTES} of their size.
+ */
 export const SPARE_PIECES = 50;
-/** So the large pieces of a member that writes fast are not stored twice. */
+/**
+ * Larger files are allowed more pieces, so that the large pieces of a member with a high write rate are not uploaded
+ * twice.
+ */
 export const SPARE_BYTES = 16 * 1024 * 1024;
 
 interface Pieced {
   readonly bytes: number;
-  /** Set for a closed file. */
+  /** Set only for a closed file, which never changes again. */
   readonly id?: string | undefined;
   readonly pieces: readonly { readonly bytes: number }[];
 }
 
-/** For each file of a member's last backup, how many of its first pieces the next backup may count on. */
+/** For each file in a member's last backup, how many of its first pieces the next backup may reuse. */
 export function piecesToKeep(files: readonly Pieced[]): ReadonlyMap<Pieced, number> {
   const kept = new Map(files.map((file) => [file, file.id === undefined ? ofOpenFile(file) : file.pieces.length]));
   const closed = files.filter(({ id }) => id !== undefined);
@@ -33,9 +40,11 @@ export function piecesToKeep(files: readonly Pieced[]): ReadonlyMap<Pieced, numb
 }
 
 /**
- * Joining all pieces each time would send the file's start again and again, and joining only a few would make the next
- * join follow at once. So the joined piece begins where its bytes are fewest in relation to a power of the pieces that it
- * saves. In simulations of steady and of bursty writers, the fourth power stored each byte about three times at most.
+ * How many pieces to keep of a file that is still growing. At {@link PIECES_MAX}, the later pieces are replaced by a
+ * single one. Replacing all of them each time would upload the file's start again and again, and replacing only a few
+ * would soon reach the limit again. So this picks the position with the lowest ratio of bytes to upload to the fourth
+ * power of the pieces saved. In simulations of steady and of bursty writers, that power uploaded each byte about three
+ * times at most.
  */
 function ofOpenFile({ bytes, pieces }: Pieced): number {
   if (pieces.length < PIECES_MAX) return pieces.length;

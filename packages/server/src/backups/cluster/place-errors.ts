@@ -1,15 +1,23 @@
-/** The errors of a place in S3. They are apart from its store, so that callers need not load Amazon's client. */
+/**
+ * The errors of a backup destination in S3. They have a file of their own, so that callers need not load the AWS SDK.
+ */
 
-/** The server refused a request, or could not be reached. */
+/** The S3 server refused a request, or could not be reached. */
 export class S3Error extends Error {
   override readonly name = "S3Error";
 }
 
-/** The keys in the environment have expired. A process cannot get new ones there, so no later attempt can succeed. */
+/**
+ * The AWS credentials in the environment have expired. A process's environment cannot be renewed from outside, so no
+ * retry can succeed.
+ */
 export class ExpiredKeysError extends S3Error {}
 
-/** What to do about an archived file. */
+/** The advice in messages about a file that S3 has moved to an archive storage class. */
 export const UNARCHIVE = "to use this backup, first fetch its files from the archive with `aws s3api restore-object`";
 
-/** The proxy opens no tunnel, or its variable is invalid. Another attempt would fail as well. */
+/**
+ * The HTTP proxy refuses to open a tunnel, or the environment variable that names it is invalid. A retry would fail as
+ * well.
+ */
 export class ProxyRefusal extends Error {}

@@ -1,6 +1,7 @@
 /**
- * What a place really holds. A catalog only says what was stored once: since then a lifecycle rule, a disk or a person
- * may have removed, archived or changed its files. Listing, pruning, restoring and the next backup all ask this class.
+ * What a backup destination (a `Place`) really holds. A catalog only says what was stored once: since then a lifecycle
+ * rule, a disk or a person may have removed, archived or changed its files. So listing, pruning, restoring and the next
+ * backup all check the files through this class.
  */
 import { encryptedBytes } from "./age/age-file.js";
 import {
@@ -21,7 +22,7 @@ import type { BackupStore, ListedFile } from "./store.js";
 export interface Cataloged {
   readonly name: string;
   readonly backup: Backup;
-  /** Of its catalog. */
+  /** The stamp of the backup's catalog file, which changes when that file is written again. */
   readonly stamp?: string | undefined;
 }
 
@@ -30,20 +31,22 @@ export interface Trouble {
   readonly why: string;
 }
 
-/** A backup as it is now. */
+/** A backup together with its rating, based on which of its files can be restored now. */
 export interface Judged extends Cataloged, Coverage {
-  /** The members whose files are all there. */
+  /** The members whose files are all present and intact. */
   readonly members: readonly string[];
-  /** The members that were not backed up, and those whose files are no longer all there. */
+  /**
+   * The members that were not backed up, and those whose files have since been lost or damaged, each with the reason.
+   */
   readonly missing: readonly Trouble[];
-  /** Whether it has lost members since it was taken. */
+  /** Whether files of some members have been lost or damaged since the backup was taken. */
   readonly isDamaged: boolean;
 }
 
 export interface Catalogs {
-  /** Oldest first. */
+  /** The backups whose catalogs could be read, oldest first. */
   readonly backups: readonly Cataloged[];
-  /** The backups whose catalogs are damaged, of a later format, or can't be fetched. */
+  /** The backups whose catalogs are damaged, have a newer format, or cannot be downloaded. */
   readonly unreadable: readonly Trouble[];
 }
 
@@ -51,10 +54,10 @@ export function orderOf({ order, at }: Backup): number {
   return order ?? at;
 }
 
-/** So many catalogs are fetched at once. */
+/** How many catalogs are downloaded concurrently. */
 const READS_MAX = 8;
 
-/** Fetches the catalogs that are not among `known`, or have changed since. The others are returned as they are. */
+/** Reads the catalogs of all backups. A catalog in `known` whose file has not changed is reused without a download. */
 export async function readCatalogs(store: BackupStore, known: readonly Cataloged[] = []): Promise<Catalogs> {
   const backups: Cataloged[] = [];
   const unreadable: Trouble[] = [];
@@ -84,7 +87,10 @@ export async function readCatalogs(store: BackupStore, known: readonly Cataloged
   };
 }
 
-/** Lets `backup` use the equal entries of `other`, so that a hundred catalogs take little more memory than one. */
+/**
+ * Makes `backup` share the objects for files that are equal in `other`, so that a hundred catalogs take little more
+ * memory than one.
+ */
 function sharing(backup: Backup, other: Backup | undefined): Backup {
   const entries = new Map((other === undefined ? [] : filesOf(other)).map((file) => [JSON.stringify(file), file]));
   const shared = (file: StoredFile): StoredFile => entries.get(JSON.stringify(file)) ?? file;
@@ -92,18 +98,30 @@ function sharing(backup: Backup, other: Backup | undefined): Backup {
 }
 
 export interface ReadOptions {
-  /** Read all files: a disk can change a file without changing its stamp. */
+  /**
+   * Read and hash the files even if their stamps are unchanged, because a failing disk can corrupt a file without
+   * changing its stamp.
+   */
   readonly verify?: boolean | undefined;
-  /** The place as this process last saw it. What has not changed since is not read again, unless it is to be verified. */
+  /**
+   * The destination as this process last saw it. Files that have not changed since are not read again, unless `verify`
+   * is set.
+   */
   readonly earlier?: Place | undefined;
 }
 
 export class Place implements Catalogs {
-  /** The checksums of the files that need not be read, or were read already. */
+  /**
+   * The SHA-256 of stored files by path: either computed by reading the file, or taken from a catalog because its stamp
+   * is unchanged.
+   */
   readonly #checksums = new Map<string, Promise<string>>();
-  /** The files that could not be read. */
+  /** The paths of the stored files that could not be read. */
   readonly #unread = new Set<string>();
-  /** What the store has said about the files that it may have archived. It holds only within one backup (I1176). */
+  /**
+   * Whether S3 has archived a file, for files whose listing does not tell. These responses are reused only within one
+   * backup, because S3 may archive a file at any time, and a new backup must not rely on an archived piece (I1176).
+   */
   #archived = new Map<string, Promise<boolean>>();
 
   private constructor(
@@ -113,15 +131,20 @@ export class Place implements Catalogs {
     readonly files: ReadonlyMap<string, ListedFile>,
   ) {}
 
-  /** A file is only read if no catalog has its present stamp, which means that it was written again or copied. */
+  /**
+   * Lists the destination's catalogs and files. A piece counts as intact without being read if a catalog has recorded
+   * its present stamp. Otherwise it was written again or copied, and `faultOf` reads it.
+   */
   static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
     const { backups, unreadable } = await readCatalogs(store, verify ? [] : earlier?.backups);
-    // After the catalogs, because their files were stored before them.
+    // The files are listed after the catalogs. A backup stores its files before its catalog, so this listing has them
+    // all.
     const files = new Map((await store.list(FILES_FOLDER)).map((file) => [file.name, file]));
-    // A backup that another process has pruned meanwhile would seem damaged.
+    // List the catalogs again: a backup that another process has pruned meanwhile lacks its files, and would seem
+    // damaged.
     const still = new Set(await listBackups(store));
     const isThere = ({ name }: { readonly name: string }): boolean => still.has(name);
-    // With `--keep 1`, a newer backup may have replaced all that were listed.
+    // With `--keep 1`, a newer backup may have replaced all the backups that we have read. Then start again.
     if (still.size > 0 && ![...backups, ...unreadable].some(isThere))
       return await Place.read(store, { verify, earlier });
     const place = new Place(store, backups.filter(isThere), unreadable.filter(isThere), files);
@@ -132,13 +155,14 @@ export class Place implements Catalogs {
         place.#checksums.set(piece.stored, Promise.resolve((piece.encrypted ?? piece).sha256));
       }
     }
-    // A file that could not be read gets another chance, and one without a stamp may have changed.
+    // Reuse the earlier checksums, except for files that could not be read, which are tried again, and for files
+    // without a stamp, which may have changed.
     if (earlier !== undefined)
       place.#learn(earlier, (stored) => !earlier.#unread.has(stored) && files.get(stored)?.stamp !== undefined);
     return place;
   }
 
-  /** Looks at the place again within one backup, without reading the unchanged files a second time. */
+  /** Lists the destination again within one backup, without reading its unchanged files a second time. */
   async again(): Promise<Place> {
     const place = await Place.read(this.store, { earlier: this });
     place.#learn(this, () => true);
@@ -167,7 +191,7 @@ export class Place implements Catalogs {
     return { name, backup, members, missing, isDamaged: damaged.length > 0, ...coverageOf(backup, members) };
   }
 
-  /** Why a piece of `backup` can't be restored; undefined if it can. */
+  /** Why a piece of `backup` cannot be restored, as a message. Undefined if the piece is intact. */
   async faultOf(piece: Piece, backup: Backup): Promise<string | undefined> {
     const { stored } = piece;
     const listed = this.files.get(stored);
@@ -180,7 +204,7 @@ export class Place implements Catalogs {
     const known = backup.recipients.length === 0 ? piece : piece.encrypted;
     const bytes = known?.bytes ?? encryptedBytes(piece.bytes, backup.recipients.length);
     if (listed.bytes !== bytes) return `${stored} is damaged: it has ${listed.bytes} bytes instead of ${bytes}`;
-    // Format 1 has no checksum of an encrypted file.
+    // A catalog of format 1 has no checksum for an encrypted file, so only its size can be checked.
     if (known === undefined) return undefined;
     const checksum = this.#checksums.get(stored) ?? this.#checksumOf(stored);
     this.#checksums.set(stored, checksum);

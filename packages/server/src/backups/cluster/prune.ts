@@ -5,17 +5,26 @@ import { readCatalogs, type Cataloged, type Place } from "./place.js";
 import { listNotes, needsOf, removeNote } from "./running.js";
 
 const HOUR_MS = 3_600_000;
-/** After this time, the note and the files of a backup without a catalog count as left by a killed process. */
+/**
+ * A backup that has not written its catalog after this time is taken to have been killed. Pruning then removes its
+ * files, and its note in `running/` (see running.ts).
+ */
 const ABANDONED_MS = 24 * HOUR_MS;
 
-/** How many backups stay: the newest ones, and the last one of each of the newest hours and days that have one. */
+/**
+ * How many backups to keep. `keep` counts the newest backups. `keepHourly` and `keepDaily` count the most recent hours
+ * and days that have a backup, and keep the last backup of each.
+ */
 export interface Retention {
   readonly keep?: number | undefined;
   readonly keepHourly?: number | undefined;
   readonly keepDaily?: number | undefined;
 }
 
-/** The period of a backup under each rule. Hours and days are those of UTC, so that all processes agree on them. */
+/**
+ * For each rule, maps a backup's time to its period, of which the rule keeps one backup. Hours and days are in UTC, so
+ * that all processes agree on them.
+ */
 const periods: Readonly<Record<keyof Retention, (at: number) => number>> = {
   keep: (at) => at,
   keepHourly: (at) => Math.floor(at / HOUR_MS),
@@ -23,12 +32,15 @@ const periods: Readonly<Record<keyof Retention, (at: number) => number>> = {
 };
 const rules = Object.keys(periods) as readonly (keyof Retention)[];
 
-/** Whether any rule is given. Without one, all backups stay. */
+/** Whether any retention rule is given. Without one, all backups are kept. */
 export function prunes(retention: Retention): boolean {
   return rules.some((rule) => retention[rule] !== undefined);
 }
 
-/** `newer`: the times of the newer backups that stay, and are at least as good. */
+/**
+ * Whether a rule keeps the backup of the time `at`. `newer` has the times of the newer backups that are kept and are
+ * rated at least as well.
+ */
 function isKept(at: number, newer: readonly number[], retention: Retention): boolean {
   return rules.some((rule) => {
     const covered = new Set(newer.map(periods[rule]));
@@ -37,16 +49,16 @@ function isKept(at: number, newer: readonly number[], retention: Retention): boo
 }
 
 /**
- * Removes each backup of `cluster` that no rule keeps. Only a newer backup that is at least as good takes the place of
- * another (I962). Backups of other clusters stay, and so do those whose catalogs can't be read. Returns how many were
- * removed.
+ * Removes each backup of `cluster` that no rule keeps, and returns how many it has removed. A backup is only displaced
+ * by a newer one that is rated at least as well, so that incomplete backups do not push out complete ones (I962).
+ * Backups of other clusters stay, and so do those whose catalogs cannot be read.
  */
 export async function pruneBackups(place: Place, cluster: string, retention: Retention): Promise<number> {
   if (!prunes(retention)) return 0;
   const kept: { readonly at: number; readonly state: State }[] = [];
   const removed: Cataloged[] = [];
   for (const each of place.backups.filter(({ backup }) => backup.cluster === cluster).toReversed()) {
-    // As it was taken: its files may only be archived, or out of reach for the moment.
+    // Rate the backup as it was taken, not as it is now: its files may only be archived, or unreachable for the moment.
     const names = each.backup.members.map(({ name }) => name);
     const taken = coverageOf(each.backup, names).state;
     const newer = kept.filter(({ state }) => isAtLeast(state, taken)).map(({ at }) => at);
@@ -54,7 +66,7 @@ export async function pruneBackups(place: Place, cluster: string, retention: Ret
     if (isKept(at, newer, retention)) kept.push({ at, state: (await place.judge(each)).state });
     else removed.push(each);
   }
-  // First the catalogs, so that no backup names files that are gone.
+  // The catalogs are removed first, so that no catalog ever lists files that are gone.
   for (const { name } of removed) await removeBackup(place.store, name);
   await removeFiles(place, removed);
   return removed.length;
@@ -63,7 +75,7 @@ export async function pruneBackups(place: Place, cluster: string, retention: Ret
 async function removeFiles(place: Place, removed: readonly Cataloged[]): Promise<void> {
   const { store } = place;
   const needed = new Set<string>();
-  /** The backups of which we can't tell which files they need. */
+  /** The names of the backups whose catalog or note cannot be read, so that we cannot tell which files they need. */
   const unknown: string[] = [];
   for (const note of await listNotes(store)) {
     if (isAbandoned(note.name)) {
@@ -74,16 +86,19 @@ async function removeFiles(place: Place, removed: readonly Cataloged[]): Promise
     if (needs === undefined) unknown.push(note.name);
     for (const stored of needs ?? []) needed.add(stored);
   }
-  // After the notes: a backup that has removed its note has written its catalog.
+  // The catalogs are read after the notes. A backup writes its catalog before it removes its note, so we see one of the
+  // two.
   const { backups, unreadable } = await readCatalogs(store, place.backups);
   unknown.push(...unreadable.map(({ name }) => name));
-  // A backup that another process has just pruned still counts: one that began after we read the notes may count on it.
+  // Keep the files of a backup that another process has just pruned too: a new backup that began after we read the
+  // notes may be reusing them.
   const kept = new Set([...place.backups.filter((each) => !removed.includes(each)), ...backups]);
   for (const { backup } of kept) for (const { stored } of piecesOf(backup)) needed.add(stored);
   const freed = new Set(removed.flatMap(({ backup }) => piecesOf(backup).map(({ stored }) => stored)));
   for (const stored of place.files.keys()) {
     const by = storedBy(stored);
-    // A backup needs no files of backups with a later name.
+    // A backup only uses files that it or an earlier backup has stored. So an unreadable one protects only the files up
+    // to its time.
     if (needed.has(stored) || unknown.some((name) => by <= name)) continue;
     if (freed.has(stored) || isAbandoned(by)) await store.remove(stored);
   }

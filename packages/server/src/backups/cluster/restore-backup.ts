@@ -1,6 +1,6 @@
 /**
- * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every piece is compared with the
- * checksum in the catalog before a folder is made.
+ * Creates data directories from a backup in a {@link BackupStore}, for one member or for all. Every piece is compared
+ * with its checksum in the catalog before a directory is completed.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
 import { basename, join } from "node:path";
@@ -22,13 +22,19 @@ export interface RestoreBackupOptions {
   readonly found: Judged;
   /** The secret keys, if the backup is encrypted. */
   readonly identities: readonly KeyObject[];
-  /** The data folder to make, or the folder that gets one data folder for each member. */
+  /**
+   * The data directory to create. When all members are restored, it is the parent that gets one data directory for
+   * each.
+   */
   readonly data: string;
-  /** Only this member; undefined for all. */
+  /** The name of the one member to restore. Undefined to restore all members. */
   readonly member: string | undefined;
-  /** See {@link restoreFolder}. All members need a label: without one, a new one is drawn. */
+  /**
+   * The label of the new cluster, as for {@link restoreFolder}. When all members are restored without one, a random
+   * label is used.
+   */
   readonly newCluster: string | undefined;
-  /** Called for each chunk that was fetched. */
+  /** Reports progress: called with the size of each chunk that was downloaded. */
   readonly onFetched?: (member: string, bytes: number) => void;
 }
 
@@ -42,7 +48,8 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
     );
   }
   if (newCluster === undefined) {
-    // The other members have its data, and newer: nothing needs to be read.
+    // The member rejoins its running cluster, whose other members have newer copies of its data. So it gets an empty
+    // directory, and the backup's files are not read.
     return await staged([data], (folder) =>
       makeJoiningFolder(folder.data, { name: member, cluster: found.backup.cluster }),
     );
@@ -56,10 +63,10 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<read
   return await holding(options, () => staged([data], (folder) => restoreMember(options, member, folder, newCluster)));
 }
 
-/** Keeps other processes from pruning the backup's pieces while `read` runs (I963). */
+/** Writes a note in `running/` that keeps other processes from pruning the backup's pieces while `read` runs (I963). */
 async function holding<T>({ store, found }: RestoreBackupOptions, read: () => Promise<T>): Promise<T> {
   const needs = piecesOf(found.backup).map(({ stored }) => stored);
-  // A restore must also work with credentials that may only read.
+  // A failure to write the note is ignored, because a restore must also work with read-only credentials.
   const note = await writeNote(store, backupName(Date.now()), needs).catch(() => undefined);
   try {
     return await read();
@@ -102,7 +109,10 @@ async function restoreMember(
   return await restoreFolder({ from: scratch, data, newCluster, move: true });
 }
 
-/** The contents of a file, decrypted. They may only be used if this ends without an error. */
+/**
+ * Streams a member's file from its pieces, decrypted. Each checksum is compared only after its piece, so the caller may
+ * use the bytes only if the stream ends without an error.
+ */
 export async function* contentsOf(
   { store, found, identities }: Pick<RestoreBackupOptions, "store" | "found" | "identities">,
   { name, pieces }: StoredFile,

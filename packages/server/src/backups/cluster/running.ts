@@ -1,9 +1,10 @@
 /**
- * Lets several processes use one place without a lock, which a killed process would leave closed. A backup that is being
- * taken has a note in `running/`, with the files of earlier backups that it counts on. So has a restore.
+ * Lets several processes use one backup destination without a lock, which a killed process would never release.
+ * Instead, a running backup or restore writes a *note* into `running/`: a file that lists the pieces of earlier backups
+ * that it needs.
  *
- * A backup writes its note and then looks which catalogs are there. Pruning removes catalogs and then looks which
- * notes are there. So one of the two sees what the other did.
+ * A backup writes its note and then lists the catalogs. Pruning removes catalogs and then lists the notes. So at least
+ * one of the two sees what the other did, and no backup reuses a piece that is being removed.
  */
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
@@ -16,7 +17,7 @@ const note = z.object({ needs: z.array(z.string()) });
 
 export interface Note {
   readonly path: string;
-  /** The name of its backup. */
+  /** The time at which the note's backup or restore began, in the form of a backup's name. */
   readonly name: string;
 }
 
@@ -34,7 +35,7 @@ export async function listNotes(store: BackupStore): Promise<readonly Note[]> {
   return notes.filter(({ name }) => timeOf(name) !== undefined);
 }
 
-/** Undefined if the note can't be read. */
+/** The paths of the pieces that a note protects from pruning. Undefined if the note cannot be read. */
 export async function needsOf(store: BackupStore, { path }: Note): Promise<readonly string[] | undefined> {
   try {
     return note.parse(JSON.parse((await wholeOf(await store.get(path))).toString())).needs;
@@ -43,7 +44,10 @@ export async function needsOf(store: BackupStore, { path }: Note): Promise<reado
   }
 }
 
-/** Never fails: credentials for backups may lack the right to delete, and a note that stays does no harm. */
+/**
+ * Removes a note, and never fails: the credentials may lack the permission to delete, and a note that stays does no
+ * harm.
+ */
 export async function removeNote(store: BackupStore, { path }: Note): Promise<void> {
   await store.remove(path).catch(() => undefined);
 }

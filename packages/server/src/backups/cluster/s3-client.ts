@@ -1,4 +1,4 @@
-/** Sets up Amazon's client for S3 from the environment variables and profiles of the AWS command line. */
+/** Sets up the AWS SDK's S3 client from the environment variables and profiles of the AWS command line. */
 import { readFileSync } from "node:fs";
 import type { Agent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
@@ -9,25 +9,34 @@ import { trustFor } from "../../network/links/trust.js";
 import { ProxyRefusal } from "./place-errors.js";
 
 export interface S3Settings {
-  /** From the environment. Without them the client looks for a profile, or the role of its pod or machine. */
+  /**
+   * The credentials from the environment. Without them the SDK looks for a profile, or for the role of its pod or
+   * machine.
+   */
   readonly keys: { accessKeyId: string; secretAccessKey: string; sessionToken?: string } | undefined;
-  /** The URL of a server other than Amazon's. */
+  /** The URL of an S3-compatible server, if Amazon's is not used. */
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
-  /** The certificates of the authorities to trust. */
+  /** The certificate authorities to trust, in PEM format, from `AWS_CA_BUNDLE`. */
   readonly ca: string | undefined;
-  /** False if the environment has the keys and names no profile: a file in the home folder must not redirect them. */
+  /**
+   * Whether the AWS configuration files are read. False if the environment has the credentials and names no profile,
+   * because a file in the home directory must not send those credentials to another server.
+   */
   readonly readsProfile: boolean;
-  /** For HTTPS_PROXY, HTTP_PROXY and NO_PROXY. */
+  /** The environment, from which HTTPS_PROXY, HTTP_PROXY and NO_PROXY are read. */
   readonly env: NodeJS.ProcessEnv;
 }
 
 const REGION_DEFAULT = "us-east-1";
 const CONNECT_MS = 10_000;
-/** Long, because on a slow line the end of an upload waits in the system's buffers, and the socket seems idle. */
+/**
+ * The timeout for an idle socket. It is long, because on a slow connection the end of an upload waits in the operating
+ * system's buffers, and meanwhile the socket seems idle.
+ */
 const SILENCE_MS = 300_000;
 
-/** @throws ConfigError with the variable that is wrong */
+/** Reads the settings from the AWS environment variables. @throws ConfigError that names the invalid variable */
 export function s3SettingsOf(env: Readonly<Record<string, string | undefined>>): S3Settings {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env;
   const { AWS_SESSION_TOKEN: sessionToken, AWS_CA_BUNDLE: bundle } = env;
@@ -59,28 +68,30 @@ function certificatesIn(path: string): string {
   }
 }
 
-/** Each new client reads the profile and asks for credentials again. */
+/**
+ * Creates an S3 client. Each call reads the profile and the credentials again, so a new client picks up renewed ones.
+ */
 export async function createS3Client(settings: S3Settings): Promise<S3Client> {
   const { keys, endpoint, region, readsProfile } = settings;
-  // The client would say at every start which versions of Node.js its future releases need.
+  // Otherwise the SDK prints at every start which versions of Node.js its future releases will need.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const profile = readsProfile ? new S3Client().config : undefined;
   const server = endpoint ?? (await profile?.serviceConfiguredEndpoint?.());
   const config: S3ClientConfig & { readonly ignoreCache: boolean } = {
     ...(keys && { credentials: { ...keys } }),
     region: region ?? (await profile?.region().catch(() => undefined)) ?? REGION_DEFAULT,
-    // Other servers rarely have a host name for each bucket.
+    // S3-compatible servers rarely have a host name for each bucket, so the bucket goes into the path.
     ...(server !== undefined && { endpoint: server, forcePathStyle: true }),
     ignoreConfiguredEndpointUrls: !readsProfile,
-    // Another program may have renewed the credentials in their file.
+    // Read the credentials file again, because another program may have renewed the credentials in it.
     ignoreCache: true,
-    // The client cannot send a stream twice, so the store repeats requests.
+    // The SDK cannot send a stream a second time, so `S3Store` does the retries itself.
     maxAttempts: 1,
-    // Many other servers do not understand checksums that follow the body.
+    // Many S3-compatible servers do not understand the trailing checksums that the SDK sends by default.
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: handlerFor(settings),
-    // It warns of each failed upload, also of those that succeed at the next attempt.
+    // The SDK would log a warning for each failed upload, also for one that succeeds when it is retried.
     logger: { debug: ignore, info: ignore, warn: ignore, error: ignore },
   };
   return new S3Client(config);
@@ -89,8 +100,9 @@ export async function createS3Client(settings: S3Settings): Promise<S3Client> {
 type Handler = Pick<S3Client["config"]["requestHandler"], "handle">;
 
 /**
- * Sends each request directly or through a tunnel, by the rule of links (I1177). Only the request tells its host, which may
- * be that of the bucket or of Amazon's token service.
+ * Sends each request directly or through a proxy's tunnel, by the same rule for the proxy variables that links between
+ * sites use (I1177). The choice is made for each request, because its host may be the bucket's or that of Amazon's
+ * token service.
  */
 function handlerFor({ ca, env }: S3Settings): Handler {
   const direct = handlerWith(undefined, new HttpsAgent({ keepAlive: true, ...(ca && { ca }) }));
@@ -112,7 +124,10 @@ function handlerFor({ ca, env }: S3Settings): Handler {
   };
 }
 
-/** The client's package does not export the class of its handlers. */
+/**
+ * Creates an HTTP handler with these agents by way of a throwaway client, because the SDK's package does not export the
+ * handler's class.
+ */
 function handlerWith(httpAgent: Agent | undefined, httpsAgent: Agent): Handler {
   const timeouts = { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS };
   const requestHandler = { ...timeouts, httpAgent, httpsAgent } as NonNullable<S3ClientConfig["requestHandler"]>;

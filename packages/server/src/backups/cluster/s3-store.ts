@@ -1,6 +1,6 @@
 /**
- * Backups in a bucket of S3, or of a server that speaks its protocol. A file is first written to the temporary folder,
- * because S3 wants to know its length and checksum beforehand, and because a failed upload is repeated.
+ * A backup destination in S3, or in an S3-compatible server. Each file is first written to the temporary directory,
+ * because S3 needs its length and checksum before the upload, and because a failed upload must be repeated.
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -26,26 +26,32 @@ import { ExpiredKeysError, ProxyRefusal, S3Error, UNARCHIVE } from "./place-erro
 import { createS3Client, s3SettingsOf, type S3Settings } from "./s3-client.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
-/** The pauses between the attempts of one request. */
+/** The backoff before each retry of a request. */
 const PAUSES_MS: readonly number[] = [250, 500, 1_000, 2_000, 4_000];
-/** Refusals that may pass although their status is 400 or 403. The client corrects its clock after the last one. */
+/**
+ * S3 errors that are worth a retry although their status is 400 or 403. After `RequestTimeTooSkewed`, the SDK corrects
+ * its clock.
+ */
 const PASSING = new Set(["RequestTimeout", "IncompleteBody", "BadDigest", "OperationAborted", "RequestTimeTooSkewed"]);
 const EXPIRED = new Set(["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"]);
-/** Intelligent-Tiering archives a file after 90 days at the earliest. One day is left for the difference of clocks. */
+/**
+ * The age up to which an object in Intelligent-Tiering cannot have been archived: that takes at least 90 days, less one
+ * day for clock skew.
+ */
 const UNARCHIVED_MS = 89 * 86_400_000;
 
-/** An error of the client: a refusal of the server, or one of Node.js. */
+/** An error that the SDK throws: either an error response of the server, or a system error of Node.js. */
 type Failure = NodeJS.ErrnoException & Partial<Pick<S3ServiceException, "$metadata" | "$response">>;
 
 export class S3Store implements BackupStore {
   readonly #bucket: string;
   readonly #prefix: string;
-  /** The files of Intelligent-Tiering that were not archived when this process last asked. */
+  /** The names of the files in Intelligent-Tiering that were not archived when this process last asked S3. */
   readonly #unarchived = new Set<string>();
   #settings: S3Settings;
   #client: Promise<S3Client> | undefined;
 
-  /** @throws ConfigError with the variable that is wrong */
+  /** @throws ConfigError that names the AWS environment variable which is invalid */
   constructor(
     readonly place: string,
     { bucket, folder }: { readonly bucket: string; readonly folder: string },
@@ -64,10 +70,10 @@ export class S3Store implements BackupStore {
       const { bytes, md5, sha256 } = await spool(contents, path).catch(refuseTemporary);
       await this.#send("PUT", name, async (client) => {
         const body = createReadStream(path);
-        // A bucket with Object Lock refuses files without this checksum.
+        // A bucket with Object Lock refuses uploads without `ContentMD5`.
         const about = { ContentLength: bytes, ContentMD5: md5, ContentType: "application/octet-stream" };
         const command = new PutObjectCommand({ ...this.#object(name), ...about, Body: body });
-        // The signature then covers the contents, which the policy of a bucket may demand.
+        // With this header the request's signature covers its body, which a bucket policy may require.
         command.middlewareStack.add(
           (next) => (args) => {
             (args.request as { headers: Record<string, string> }).headers["x-amz-content-sha256"] = sha256;
@@ -82,7 +88,7 @@ export class S3Store implements BackupStore {
     }
   }
 
-  /** A download that is cut goes on where it ended. */
+  /** Downloads a file. After a broken connection, it requests the remaining bytes of the same version of the file. */
   async get(name: string): Promise<AsyncIterable<Uint8Array>> {
     const object = this.#object(name);
     const { Body, ETag } = await this.#send("GET", name, (client) => client.send(new GetObjectCommand(object)));
@@ -133,7 +139,7 @@ export class S3Store implements BackupStore {
     return { Bucket: this.#bucket, Key: this.#prefix + name };
   }
 
-  /** Repeats what failed for a reason that may pass. @throws S3Error */
+  /** Sends a request, and retries it with backoff after an error that may be temporary. @throws S3Error */
   async #send<T>(verb: string, name: string, request: (client: S3Client) => Promise<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       const settings = this.#settings;
@@ -155,7 +161,10 @@ export class S3Store implements BackupStore {
     }
   }
 
-  /** Drops the client if a new one may fare better: with new credentials, or in the region that the server names. */
+  /**
+   * Discards the S3 client if a new one may succeed: with renewed credentials, or in the region that the server has
+   * named. Returns whether it did.
+   */
   #renewed({ name, $response }: Failure, used: S3Settings): boolean {
     const region = $response?.headers["x-amz-bucket-region"];
     const isMisdirected = $response?.statusCode === 301 || $response?.statusCode === 400;
@@ -185,7 +194,10 @@ async function spool(
   }
 }
 
-/** A copy that was fetched from the archive can be read until its expiry. */
+/**
+ * Whether an object is in Glacier and cannot be read. One that was restored from Glacier can be read until that copy
+ * expires.
+ */
 function isArchived({ StorageClass, RestoreStatus }: S3Object): boolean {
   return (StorageClass === "GLACIER" || StorageClass === "DEEP_ARCHIVE") && !RestoreStatus?.RestoreExpiryDate;
 }
@@ -194,7 +206,7 @@ function mayPass(failure: Failure): boolean {
   if (failure instanceof ProxyRefusal) return false;
   const status = failure.$metadata?.httpStatusCode;
   if (status === undefined) return failure.name !== "CredentialsProviderError" && !isDistrusted(failure);
-  // With 200, the answer was cut.
+  // An error with status 200 means that the response broke off after its headers.
   return status === 200 || status === 408 || status === 429 || status >= 500 || PASSING.has(failure.name);
 }
 

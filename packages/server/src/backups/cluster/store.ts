@@ -1,29 +1,35 @@
 /**
- * Where backups are kept: a folder, or a bucket of S3 or of a server that speaks its protocol. A name is a path of
- * letters, digits and `.`, `_`, `-`, with slashes.
+ * The interface of a backup destination: a directory, or a bucket in S3 or an S3-compatible server. A file's name is a
+ * path of letters, digits, `.`, `_` and `-`, with slashes.
  */
 
 export interface ListedFile {
   readonly name: string;
-  /** Its size in the place, so after encryption. */
+  /** The file's size as it is stored, so after encryption. */
   readonly bytes: number;
-  /** It is in a storage class such as Glacier, and can't be read before it is restored from there. */
+  /** The file is in a storage class such as Glacier, and cannot be read until it is restored from there. */
   readonly isArchived: boolean;
-  /** Set if the listing can't tell, as with S3 Intelligent-Tiering. Each call is a request. */
+  /**
+   * Asks the server whether the file is archived, with one request for each call. Set only if the listing does not
+   * tell, as with S3 Intelligent-Tiering.
+   */
   readonly askIfArchived?: (() => Promise<boolean>) | undefined;
-  /** Changes when the file is written again. Without it, the file must be read to know that it is the same. */
+  /**
+   * A text that changes whenever the file is written again, made from its ETag or its modification time. Without a
+   * stamp, the file must be read to know that it is unchanged.
+   */
   readonly stamp?: string | undefined;
 }
 
 export interface BackupStore {
-  /** For people: the folder, or the `s3://` address. */
+  /** The destination's directory or `s3://` address, for messages. */
   readonly place: string;
-  /** Stores a file completely or not at all, and replaces an earlier one. */
+  /** Stores a file atomically, and replaces an earlier file of that name. */
   put(name: string, contents: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Rejects if there is no such file. */
+  /** Streams a file's contents. Rejects if there is no such file. */
   get(name: string): Promise<AsyncIterable<Uint8Array>>;
-  /** All files below a folder, such as `files/`. */
+  /** Lists all files below a directory, such as `files/`, recursively. */
   list(folder: string): Promise<readonly ListedFile[]>;
-  /** Does nothing if there is no such file. */
+  /** Deletes a file. Does nothing if there is no such file. */
   remove(name: string): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * One backup of a running cluster. All members take their snapshots at one moment, and send only the bytes that the place
- * does not hold. The catalog is written last, so an interrupted backup does not count as a backup.
+ * Takes one backup of a running cluster. All members take their snapshots at one moment, and send only the bytes that
+ * the destination does not hold yet. The catalog is written last, so an interrupted backup does not count as a backup.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,56 +28,66 @@ import { orderOf, Place, type Judged, type Trouble } from "./place.js";
 import { listNotes, removeNote, writeNote, type Note } from "./running.js";
 import type { BackupStore } from "./store.js";
 
-/** A member of the cluster, as the backup sees it. */
+/** A member of the cluster, from which the backup downloads a snapshot. */
 export interface BackupSource {
   readonly name: string;
-  /** Why it can't be asked; undefined if it can. */
+  /** Why the member cannot be backed up, for example because it is down. Undefined if it can. */
   readonly away: string | undefined;
-  /** Sends the snapshot of `cut`, or a new one, without the bytes that are `held`. */
+  /**
+   * Downloads the snapshot that the member took for the cut with this id, or a new snapshot if there is no cut. The
+   * member leaves out the bytes that are `held`.
+   */
   snapshot(held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
 export interface BackupOptions {
   readonly store: BackupStore;
   readonly cluster: string;
-  /** The member that answered at `--url`. */
+  /** The name of the member that the backup command reached at its `--url`. */
   readonly via?: string;
   readonly members: readonly BackupSource[];
-  /** Lets the members take snapshots of one moment. If that fails, each takes its own, and the backup is torn. */
+  /**
+   * Has the members take snapshots that together show one moment (a cut). If that fails, each member takes a snapshot
+   * independently, and the backup is rated `torn`.
+   */
   readonly cut: () => Promise<CutView>;
   /** The public keys for which files are encrypted; none to store them as they are. */
   readonly recipients: readonly string[];
   readonly partitions: readonly PartitionGroup[];
-  /** Read all files of earlier backups before counting on them. */
+  /** Read and verify all files of earlier backups before reusing them. */
   readonly verify?: boolean;
-  /** The place after this process's last backup, whose catalogs need not be fetched again. */
+  /** The destination as it was after this process's last backup, so that its catalogs need not be downloaded again. */
   readonly earlier?: Place | undefined;
-  /** Keep nothing, and throw {@link MissedMomentError}, if another attempt may give snapshots that fit better. */
+  /**
+   * The caller can try again. So if the cut fails or misses a member, store nothing, and throw
+   * {@link MissedMomentError}.
+   */
   readonly canRepeat?: boolean;
 }
 
 export interface TakenBackup {
-  /** The place after the backup, and the backup as it is found there. */
+  /** The destination after the backup. `taken` is the new backup, as it was read back from there. */
   readonly place: Place;
   readonly taken: Judged;
-  /** What is wrong with the files of earlier backups that this one could not use. */
+  /** One message for each file of an earlier backup that was missing or damaged, and so could not be reused. */
   readonly faults: readonly string[];
-  /** The size of the pieces that this backup has stored. */
+  /** The total size of the pieces that this backup has uploaded, before encryption. */
   readonly newBytes: number;
 }
 
 /**
- * Members keep the tombstone of a deleted key for `operationMemoryMs` at least. If one member's snapshot were from before
- * the deletion, and the others' from after the tombstone was removed, the key would come back.
+ * The longest time between the first and the last member's snapshot. Members keep the tombstone of a deleted key for at
+ * least `operationMemoryMs`. If one member's snapshot were from before the delete, and the others' from after the
+ * tombstone was removed, a restore would bring the key back.
  */
 const SPREAD_MS_MAX = limits.operationMemoryMs / 2;
 
-/** No member could be backed up. Nothing was kept. */
+/** No member could be backed up, or the backup could not be read back. */
 export class NoBackupError extends Error {
   override readonly name = "NoBackupError";
 }
 
-/** The members' snapshots do not fit together. Nothing was kept. */
+/** The members' snapshots would not show one moment. Nothing was stored, and the caller may try again. */
 export class MissedMomentError extends Error {
   override readonly name = "MissedMomentError";
 }
@@ -85,7 +95,7 @@ export class MissedMomentError extends Error {
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { store, cluster, via, recipients, partitions, verify = false, earlier } = options;
   const before = await Place.read(store, { verify, earlier });
-  // So that pruning, too, knows which backups are damaged.
+  // Verify every backup of the cluster now, so that the pruning afterwards also knows which of them are damaged.
   if (verify) for (const each of before.backups) if (each.backup.cluster === cluster) await before.judge(each);
   const { held, faults } = await heldFiles(before, options);
   const { at, note, usable } = await begin(store, held);
@@ -115,7 +125,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   } finally {
     await removeNote(store, note);
   }
-  // Read back, because what counts is what a restore will find.
+  // Read the backup back from the destination, and rate it by what a restore would find there.
   const place = await before.again();
   const written = place.backups.find(({ name }) => name === note.name);
   if (written === undefined) {
@@ -140,7 +150,10 @@ async function heldFiles(
   return { held, faults };
 }
 
-/** Finds a name that no other backup has, and keeps other processes from pruning the files that are `usable`. */
+/**
+ * Chooses a name that no other backup has, and writes the note that keeps other processes from pruning the held pieces.
+ * `usable` has the pieces that are safe to reuse: those whose backup was not pruned before the note was written.
+ */
 async function begin(
   store: BackupStore,
   held: HeldByMember,
@@ -152,7 +165,8 @@ async function begin(
     const notes = await listNotes(store);
     const names = await listBackups(store);
     if (!names.includes(note.name) && !notes.some(({ name, path }) => name === note.name && path !== note.path)) {
-      // Files with a later name, left by a wrong clock, are not used: pruning relies on it.
+      // Pieces of a backup with a later name, which a wrong clock can produce, are not reused. Pruning assumes that a
+      // backup needs only earlier pieces.
       const isEarlier = ({ stored }: Piece): boolean => storedBy(stored) < note.name;
       const listed = [...held].filter(([, { from }]) => names.includes(from));
       const usable = new Map(listed.map(([member, files]) => [member, files.while(isEarlier)]));
@@ -163,7 +177,10 @@ async function begin(
   }
 }
 
-/** The members that the cut has left out, beside those that were known to be away. */
+/**
+ * The members that this backup lacks because of the cut: those that were reachable but took no snapshot, and those that
+ * joined after we listed the members.
+ */
 function leftOutOf(cut: CutView, members: readonly BackupSource[]): Trouble[] {
   const late = members.filter(({ name, away }) => away === undefined && !cut.members.includes(name));
   const added = [...cut.members, ...cut.missing].filter((name) => !members.some((each) => each.name === name));
@@ -202,7 +219,8 @@ async function receiveAll(
       } catch (error) {
         if (error instanceof UnwritableError) unwritable = error;
         missing.push({ name, why: (error as Error).message });
-        // Repeated attempts would fill the place. What can't be removed now is pruned after a day.
+        // Remove the failed member's files, since repeated attempts would fill the destination. What cannot be removed
+        // now is pruned after a day.
         await removeFolder(store, folder).catch(() => undefined);
         return undefined;
       }

@@ -1,7 +1,7 @@
 /**
- * `kvorum backup`: makes a consistent copy of a data folder, also while a node uses it. Closed segments never change,
- * so they are hard-linked; the ones that are being written are copied. The node does not pause for this. If it adds or
- * removes segments in the meantime, the copy starts again.
+ * `kvorum backup --data`: makes a consistent copy of a data directory, also while a node uses it. Closed segments of
+ * the log never change, so they are hard-linked; those that are still being written are copied. The node does not pause
+ * for this. If it adds or removes segments in the meantime, the copy starts again.
  */
 import { constants, copyFile, link, mkdir, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -20,7 +20,7 @@ import {
 
 export interface BackupReport {
   readonly to: string;
-  /** The member's name. */
+  /** The name of the member whose data was copied. */
   readonly name: string;
   readonly cluster: string;
   readonly files: number;
@@ -32,8 +32,8 @@ export const MANIFEST = "MANIFEST";
 const SEGMENT = /^([0-9]{8,10})\.log$/;
 
 /**
- * Rejects with a {@link DataFolderError} if there is no data at `data`, or no place for it at `to`. Nothing remains at
- * `to` in this case.
+ * Copies the data directory `data` to the new directory `to`. Rejects with a {@link DataFolderError} if `data` has no
+ * data, or if `to` cannot be written. Nothing remains at `to` in this case.
  */
 export async function backupFolder(data: string, to: string): Promise<BackupReport> {
   const from = await logFolderOf(data);
@@ -47,7 +47,8 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const format = await readFile(formatFile);
       const isCopied = await snapshot(from, join(target, LOG_FOLDER));
-      // If a new release has started on the folder meanwhile, the copy may have records of both formats.
+      // If FORMAT has changed, a newer release has begun to migrate the directory, and the copy may mix records of both
+      // formats.
       if (isCopied && format.equals(await readFile(formatFile))) return await finish(data, target, format);
       await rm(join(target, LOG_FOLDER), { recursive: true });
       await mkdir(join(target, LOG_FOLDER), PRIVATE_FOLDER);
@@ -62,7 +63,10 @@ export async function backupFolder(data: string, to: string): Promise<BackupRepo
   }
 }
 
-/** Returns false if the set of segments has changed in the meantime. */
+/**
+ * Copies or links the log's files. Returns false if the set of segments has changed meanwhile, so that the caller must
+ * start again.
+ */
 async function snapshot(from: string, to: string): Promise<boolean> {
   const manifest = await readFile(join(from, MANIFEST));
   const names = await readdir(from);
@@ -109,7 +113,8 @@ async function finish(data: string, target: string, format: Buffer): Promise<Bac
   const owner = await ownerOf(log, await createPrimitives());
   if (owner === undefined)
     throw new DataFolderError(`${resolve(data)} does not identify its member: its identity can't be read`);
-  // This file is copied last: without it, the folder does not count as a backup.
+  // FORMAT is written last. A directory without it does not count as a backup, so an interrupted copy is never taken
+  // for one.
   await writeFile(join(target, FORMAT_FILE), format, { flush: true, ...PRIVATE_FILE });
   for (const folder of [log, target, resolve(target, "..")]) await syncFolder(folder);
   const names = await readdir(log);

@@ -1,66 +1,75 @@
 /**
- * A backup as one stream of bytes (design/formats/backup.md): each file with its name and size, then an end with the
- * number of files and a checksum of all bytes. An incomplete stream has no such end and is refused. The bytes
- * that the reader already has are left out.
+ * Writes a member's snapshot as one stream of bytes (design/formats/backup.md): each file with its name and size, then
+ * a trailer with the number of files and a checksum of all bytes. An incomplete stream lacks the trailer, and is
+ * refused. Bytes that the client already has from an earlier backup are left out.
  */
 import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
 
 export const MAGIC = Buffer.from("KVRMBKUP");
-/** Version 2 has files with ids, and version 3 leaves out the start of a file. A reader gets the one that its request fits. */
+/**
+ * The newest version of the stream. Version 2 added ids, by which whole files are left out, and version 3 can leave out
+ * the start of a file. A client gets the version that matches the fields in its request.
+ */
 export const STREAM_VERSION = 3;
 export const marks = { end: 0, file: 1, closed: 2, held: 3 } as const;
 export const DIGEST_BYTES = 32;
-/** mark u8, name length u16, size u64. The name follows. */
+/**
+ * The fixed part of a file's header: its mark (u8, see `marks`), the length of its name (u16), and its size (u64). The
+ * name follows.
+ */
 export const FILE_HEAD_BYTES = 11;
-/** mark u8, files u32. The checksum follows. */
+/** The fixed part of the trailer: `marks.end` (u8), and the number of files (u32). The checksum follows. */
 export const END_HEAD_BYTES = 5;
-/** The id of a closed file, which follows its name. */
+/** The size of the id that follows the name of a closed file, which is one that never changes again. */
 export const ID_BYTES = 8;
-/** How much of a file is left out, which follows its name and id in version 3. */
+/**
+ * The size of the number that says how many bytes at a file's start are left out. In version 3 it follows the name and
+ * the id.
+ */
 export const HELD_BYTES = 8;
 
 export const READ_BYTES = 256 * 1024;
 
-/** A file of a backup. */
 export interface BackupFile {
   /** The file's path below the backup's folder, with slashes. */
   readonly name: string;
   readonly path: string;
   readonly bytes: number;
-  /** Of a file that never changes again: 16 hexadecimal digits that no other file of the member has. */
+  /** Set only for a file that never changes again: 16 hexadecimal digits that no other file of the member has. */
   readonly id?: string | undefined;
 }
 
-/** What a stream has. */
+/** The version of a stream and the files that it will contain, in order. */
 export interface StreamPlan {
   readonly version: number;
   readonly files: readonly SentFile[];
 }
 
 export interface SentFile extends BackupFile {
-  /** The reader has this closed file. */
+  /** The client already has this closed file, so the stream carries only its header. */
   readonly isHeld: boolean;
-  /** So many bytes at its start are left out. */
+  /** How many bytes at the file's start the client already has. The stream leaves them out. */
   readonly heldBytes: number;
 }
 
-/** The length of the whole stream. */
+/** The length of the whole stream, in bytes. */
 export function streamBytes({ version, files }: StreamPlan): number {
   const own = MAGIC.length + 1 + END_HEAD_BYTES + DIGEST_BYTES;
   return files.reduce((sum, file) => sum + fileHead(version, file).length + file.bytes - file.heldBytes, own);
 }
 
-/** The state of a stream before one of its files. */
+/** The stream's offset and running checksum at the start of one file, from which a resumed download can continue. */
 export interface Checkpoint {
   readonly offset: number;
   readonly hash: Hash;
 }
 
 /**
- * The stream from `offset` on. It adds to `checkpoints`, one for each file: with those of an earlier stream of the same
- * files, at most one file is read again for the checksum.
+ * Produces the stream from byte `offset` on. The final checksum also covers the bytes before `offset`. So the function
+ * records a checkpoint at each file in `checkpoints`; given those of an earlier attempt, it reads at most one file
+ * again.
  */
 export async function* backupStream(
   { version, files }: StreamPlan,

@@ -1,4 +1,7 @@
-/** Keeps the snapshots that this node has taken for cuts (I501), as hard links, until a backup fetches them. */
+/**
+ * Keeps this node's snapshots, as hard links to the log's files, until a backup downloads them. Each is kept under the
+ * id of its cut: the snapshots that all members take to show one moment (I501).
+ */
 import { rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { limits } from "@kvorum/core";
@@ -27,7 +30,7 @@ export class CutSnapshots {
     if (oldest !== undefined && this.#kept.size >= limits.backupCutsMax) this.#drop(oldest);
     const folder = join(this.data, `backup-${id}.tmp`);
     const made = this.#link(folder, snapshot).finally(() => snapshot.release());
-    // `move` reports the failure.
+    // Prevent an unhandled rejection. `move` awaits the same promise, and reports the failure.
     made.catch(() => {});
     const expiry = setTimeout(() => this.#drop(id), limits.backupCutKeptMs).unref();
     this.#kept.set(id, { folder, lengths: snapshot.files, made, expiry });
@@ -37,7 +40,11 @@ export class CutSnapshots {
     return this.#kept.has(id);
   }
 
-  /** Makes the snapshot the folder `to`. Its open segments go on growing, so the result tells where they end. @throws DataFolderError */
+  /**
+   * Renames the snapshot's directory to `to`, and returns the length that each file had at the moment of the snapshot.
+   * The caller needs these, because the open segments are hard links and keep growing.
+   * @throws DataFolderError
+   */
   async move(
     id: number,
     to: string,
@@ -65,7 +72,7 @@ export class CutSnapshots {
     for (const each of [folder, log]) await makePrivateFolder(each);
     for (const name of files.keys()) {
       await linked(join(this.data, LOG_FOLDER), log, name).catch((error: NodeJS.ErrnoException) => {
-        // A start makes a lost index file again from its segment.
+        // A missing `.idx` file does no harm: a starting node rebuilds it from its segment.
         if (error.code !== "ENOENT" || !name.endsWith(".idx")) throw error;
       });
     }
@@ -79,7 +86,7 @@ export class CutSnapshots {
     this.#kept.delete(id);
     clearTimeout(kept.expiry);
     const remove = (): Promise<void> => rm(kept.folder, { recursive: true, force: true });
-    // If this fails, the next start deletes the folder.
+    // If the removal fails, `FolderSnapshots.open` deletes the directory at the node's next start.
     kept.made.then(remove, remove).catch(() => {});
   }
 }

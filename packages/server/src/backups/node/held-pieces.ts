@@ -1,22 +1,29 @@
 /**
- * Finds out how much of a file the reader of a backup has already (I960). A name and a length prove nothing: a crash may
- * have cut off the file's end, and the folder may have been replaced. So the member compares the checksum of each piece.
+ * Finds out how much of a file the backup destination already has (I960). A matching name and length prove nothing: a
+ * crash may have truncated the file, and the data directory may have been replaced. So the member compares the checksum
+ * of each stored piece with that of its own bytes.
  */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import type { HeldPiece } from "./snapshot-port.js";
 import { READ_BYTES, type BackupFile } from "./backup-stream.js";
 
-/** Enough for the open segments of some dozens of destinations. */
+/**
+ * How many verified pieces are cached. That is enough for the open segments in backups to some dozens of destinations.
+ */
 const REMEMBERED_MAX = 4_096;
 
 export class HeldPieces {
-  /** The pieces of segments that were found equal, least recently used first. So a process reads each piece once. */
+  /**
+   * An LRU cache of the pieces that were found equal to this node's segments, so that the node need not hash them for
+   * every backup.
+   */
   readonly #equal = new Set<string>();
 
   /**
-   * How many bytes at the start of `file` are equal to the reader's pieces. `truncations`: how often the log has cut a
-   * file so far. Between two truncations, segments only grow.
+   * How many bytes at the start of `file` are equal to the pieces that the destination has. `truncations` is how often
+   * the log has truncated a file so far. It is part of the cache's key, because only between two truncations are a
+   * segment's bytes sure not to change.
    */
   async bytesOf(file: BackupFile, pieces: readonly HeldPiece[], truncations: number): Promise<number> {
     let offset = 0;
@@ -24,7 +31,7 @@ export class HeldPieces {
       if (offset + bytes > file.bytes) break;
       const key = `${truncations} ${file.name} ${offset} ${bytes} ${sha256}`;
       if (!this.#equal.delete(key) && (await checksumOf(file.path, offset, bytes)) !== sha256) break;
-      // The other files are replaced, not appended to.
+      // Only segments are cached, because they are append-only. The other files can be replaced at any time.
       if (file.name.endsWith(".log")) this.#remember(key);
       offset += bytes;
     }

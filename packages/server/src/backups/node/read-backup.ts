@@ -16,25 +16,25 @@ export class BrokenBackupError extends Error {
   override readonly name = "BrokenBackupError";
 }
 
-/** The file names that a backup may contain. They cannot lead out of the folder. */
+/** The file names that a backup may contain. None of them can point outside of the target directory. */
 export const BACKUP_FILE_NAME = /^(?:FORMAT|log\/[A-Za-z0-9][A-Za-z0-9._-]{0,63})$/;
 
 export interface StreamedFile {
-  /** The path below the data folder: `FORMAT`, or `log/` and a name. */
+  /** The file's path in the data directory: `FORMAT`, or `log/` and a name. */
   readonly name: string;
   readonly bytes: number;
-  /** Set for a file that never changes again. */
+  /** Identifies the contents of a file that never changes again. Other files have none. */
   readonly id: string | undefined;
-  /** The sender left the contents out, because the reader said that it has them. */
+  /** The member left out the whole file, because the request listed its id as already stored. */
   readonly isHeld: boolean;
-  /** So many bytes at its start were left out: all of a file that is held. */
+  /** How many bytes at the file's start the member left out. With `isHeld`, that is the whole file. */
   readonly heldBytes: number;
-  /** The other bytes. To be read completely before the next file. */
+  /** The file's bytes after `heldBytes`. The caller must read them all before the next file can be parsed. */
   readonly contents: AsyncIterable<Buffer>;
 }
 
 /**
- * Calls `store` for one file after the other, and returns their number. If this rejects with a
+ * Parses a backup stream, calls `store` for each file in turn, and returns the number of files. If this rejects with a
  * {@link BrokenBackupError}, what was stored so far must not be used.
  */
 export async function readBackup(
@@ -45,7 +45,7 @@ export async function readBackup(
   try {
     return await readFiles(new Bytes(chunks), store);
   } finally {
-    // A member sends no other backup while this one is open.
+    // Close the download, also after an error: a member sends no other snapshot while this one is open.
     await chunks.return?.();
   }
 }
@@ -127,7 +127,7 @@ class Bytes {
     return this.#hash.copy().digest();
   }
 
-  /** Returns false at the end of the stream. */
+  /** Buffers the next chunk that is not empty. Returns false at the end of the stream. */
   async #more(): Promise<boolean> {
     const { done, value } = await this.#chunks.next();
     if (done === true) return false;

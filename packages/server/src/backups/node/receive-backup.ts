@@ -1,4 +1,7 @@
-/** Creates a backup's folder from its stream. If the stream is incomplete or damaged, nothing remains on disk. */
+/**
+ * Writes a member's backup stream into a new directory. If the stream is incomplete or damaged, nothing remains on
+ * disk.
+ */
 import { mkdir, open, rm, type FileHandle } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
@@ -27,7 +30,8 @@ export async function receiveBackup(source: AsyncIterable<Uint8Array>, to: strin
     const owner = await ownerOf(join(target, LOG_FOLDER), await createPrimitives());
     if (owner === undefined)
       throw new BrokenBackupError("the received backup does not identify its member: its identity can't be read");
-    // This file is written last: without it, the folder does not count as a backup.
+    // FORMAT is written last. A directory without it does not count as a backup, so an interrupted download is never
+    // taken for one.
     await written(join(target, FORMAT_FILE), (file) => file.writeFile(received.format));
     for (const folder of [join(target, LOG_FOLDER), target, resolve(target, "..")]) await syncFolder(folder);
     return { to: target, ...owner, files: received.files - 1, bytes: received.bytes };
@@ -74,7 +78,7 @@ async function receiveFiles(source: AsyncIterable<Uint8Array>, target: string): 
   return { format, files, bytes };
 }
 
-/** Creates a new file, lets `write` fill it, and flushes it. */
+/** Creates a new file, lets `write` fill it, and syncs it to the disk. */
 export async function written(path: string, write: (file: FileHandle) => Promise<void>): Promise<void> {
   const file = await open(path, "wx", PRIVATE_FILE.mode);
   try {

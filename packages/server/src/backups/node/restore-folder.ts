@@ -1,10 +1,10 @@
 /**
- * `kvorum restore`: makes a data folder from a backup, in one of two ways.
+ * `kvorum restore`: creates a data directory from one member's backup, in one of two ways.
  *
- * To restore one member of a running cluster, the new folder contains no old data, and the member joins as a new
- * instance: the other members send it their data. Yesterday's data would bring back values that were deleted since.
+ * To restore one member of a running cluster, the new directory gets no old data. The member joins as a new instance,
+ * and the other members send it their data. The backup's data would bring back values that were deleted since.
  *
- * To restore a whole cluster, all members' backups become a new cluster with their data.
+ * To restore a whole cluster, each member's directory gets its backup's data, and together they form a new cluster.
  */
 import { getRandomValues } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -43,17 +43,18 @@ import { version } from "../../base/version.js";
 import { createPrimitives, logFolderOf, ownerOf, refuseExisting } from "../../storage/offline/log-folder.js";
 
 export interface RestoreOptions {
-  /** The folder of the backup. */
+  /** The directory that holds the member's backup. */
   readonly from: string;
-  /** The data folder to create. */
+  /** The data directory to create. */
   readonly data: string;
   /**
-   * The name of the new cluster that is made from all backups. Undefined to restore one member of a running cluster.
+   * The label of the new cluster, which must be the same for all its members. Undefined to restore one member of a
+   * running cluster.
    */
   readonly newCluster: string | undefined;
-  /** The backup's files may be moved instead of copied: it is temporary. */
+  /** Move the backup's files instead of copying them. Set this only if `from` is a temporary copy. */
   readonly move?: boolean;
-  /** Gets the progress of migrating the backup of an earlier release. */
+  /** Receives progress messages while the backup of an earlier release is migrated to the current format. */
   readonly log?: Log;
 }
 
@@ -74,12 +75,15 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
     if (format < FORMAT) await markMigrating(resolve(data), format);
     await copyLog(source, to, move);
   });
-  // Last, because the folder is complete now: if this is interrupted, the node's start continues it.
+  // The migration comes last, when the directory is complete. If it is interrupted, the node continues it at its start.
   if (format < FORMAT) await migrateFolder(data, log);
   return restored;
 }
 
-/** LMDB changes its file in place, so a copy of it is only consistent while no node runs on the folder. */
+/**
+ * Restores from an LMDB data directory. LMDB changes its file in place, so a copy is only consistent while no node runs
+ * on the source, which this function therefore locks.
+ */
 async function restoreLmdb(
   { from, data, newCluster, log = () => {} }: RestoreOptions,
   format: number,
@@ -90,7 +94,7 @@ async function restoreLmdb(
   if (denied !== undefined) throw denied;
   const file = join(source, "lmdb", LMDB_DATA_FILE);
   if (!existsSync(file)) throw new DataFolderError(`${source} has no data: ${file} is missing`);
-  // The lock needs a file that can be written. No node can run on a snapshot that is mounted read-only.
+  // Locking needs a writable file. A source that is mounted read-only needs no lock, because no node can run on it.
   const isWritable = await access(join(source, FORMAT_FILE), constants.W_OK).then(
     () => true,
     () => false,
@@ -114,7 +118,7 @@ async function restoreLmdb(
   return restored;
 }
 
-/** Makes an empty data folder with which a member comes back to its cluster. The others fill it. */
+/** Creates an empty data directory with which a member rejoins its cluster. The other members then send it its data. */
 export async function makeJoiningFolder(data: string, owner: CopyOf): Promise<Restored> {
   return await makeFolder(data, "log", owner, undefined, () => Promise.resolve());
 }
@@ -146,7 +150,7 @@ async function makeFolder(
     return { ...restored, data: target, mode: newCluster === undefined ? "member" : "new-cluster" };
   } finally {
     await folder.release();
-    // A node must not start on an incomplete folder.
+    // Remove an incomplete directory, so that no node starts on it.
     if (!isDone) await rm(target, { recursive: true, force: true });
   }
 }
@@ -168,13 +172,14 @@ async function told(
 }
 
 /**
- * Copies the files instead of linking them, because a node changes them at its start, and the backup must stay as it
- * is.
+ * Copies or moves the log's files. They are not hard-linked, because a starting node changes them, and the backup must
+ * stay as it is.
  */
 async function copyLog(from: string, to: string, move: boolean): Promise<void> {
   await makePrivateFolder(to);
   for (const name of await readdir(from)) {
-    // A copy of a data folder may serve as a backup, and its order may be from another moment than its log.
+    // Skip the files of the sorted index, which the node rebuilds. The backup may be a plain copy of a data directory,
+    // whose sorted index is from another moment than its log.
     if (isOrderFile(name)) continue;
     if (move) await rename(join(from, name), join(to, name));
     else await copyFile(join(from, name), join(to, name), constants.COPYFILE_FICLONE);

@@ -1,15 +1,16 @@
-/** Reads a download to its end although its connection breaks, by asking for the rest. */
+/** Resumes a download after a broken connection, by requesting the remaining bytes. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** The bytes from `offset` on. A server may begin earlier than it was asked to. */
+/** A response with the bytes from `offset` on. That may be earlier than requested, if the server ignores ranges. */
 export interface Rest {
   readonly body: AsyncIterable<Uint8Array>;
   readonly offset: number;
 }
 
 /**
- * Gives up when `rest` rejects, or when no further byte has arrived after all of `pausesMs`. A body must throw if it is
- * cut, as those of HTTP do.
+ * Yields the bytes of `first`, and after each failure those that `rest` fetches. It waits for the next of `pausesMs`
+ * before each retry, and gives up when they are used up without progress, or when `rest` rejects. A body must throw if
+ * its connection breaks, as HTTP bodies do.
  */
 export async function* resumed(
   first: AsyncIterable<Uint8Array>,

@@ -1,4 +1,4 @@
-/** The interface through which the HTTP server takes snapshots of the node's data folder. */
+/** The interface through which the REST API takes snapshots of the node's data directory. */
 import type { Readable } from "node:stream";
 
 export interface Resuming {
@@ -6,35 +6,43 @@ export interface Resuming {
   readonly offset: number;
 }
 
-/** A stretch of a file. The pieces of one file follow each other from its start. */
+/**
+ * A range of bytes of a file that the backup destination already has. A file's pieces are consecutive, from its start.
+ */
 export interface HeldPiece {
   readonly name: string;
   readonly bytes: number;
   readonly sha256: string;
 }
 
-/** What the reader has from an earlier backup. */
+/** What the backup destination already has from earlier backups, so that the member can leave it out. */
 export interface Held {
-  /** The ids of closed files. */
+  /** The ids of the closed files, which never change again, that the destination has completely. */
   readonly have: readonly string[];
-  /** Of the other files. */
+  /** The pieces that the destination has of all other files, such as segments that were still growing. */
   readonly pieces?: readonly HeldPiece[] | undefined;
 }
 
 export interface Snapshot {
   readonly kind: "snapshot";
-  /** The length of the whole snapshot. The stream begins at the offset that was asked for. */
+  /**
+   * The length of the whole snapshot. `stream` is shorter when a download is resumed, since it begins at the requested
+   * offset.
+   */
   readonly bytes: number;
   readonly stream: Readable;
-  /** Ends the stream and deletes the snapshot: a named one after a while, unless the reader has asked for its end. */
+  /**
+   * Ends the stream and deletes the snapshot. If the client has named the snapshot, it is kept for a while so that the
+   * download can be resumed, unless the client has confirmed its end by requesting the offset after its last byte.
+   */
   discard(): Promise<void>;
 }
 
 export interface Snapshots {
   /**
-   * Takes a snapshot. There is only one at a time: `busy` means that another one is still being sent. The bytes that are
-   * `held` are left out. `gone`: the snapshot of which the reader has a part was deleted.
-   * With `cut`, it is the snapshot that this node took for that cut, or `gone`.
+   * Takes a snapshot and streams it, without the bytes that are `held`. With `cut`, it streams the snapshot that this
+   * node took earlier for that cut. The result is `busy` while another snapshot is being sent, and `gone` if the
+   * snapshot to resume, or that of the cut, was deleted.
    */
   take(
     held?: Held,

@@ -1,7 +1,7 @@
 /**
- * Backups of a running node over HTTP. Each is a snapshot in a folder of its own inside the data folder, which is
- * deleted when it has been sent, or at the next start if the process ended before that. Only one is sent at a time.
- * A snapshot that its reader has named outlives its connection for a while, so that the reader can ask for the rest.
+ * Serves snapshots of a running node for backups over HTTP. Each snapshot is a subdirectory of the data directory. It
+ * is deleted when it has been sent, or at the next start if the process ended before that. Only one is sent at a time.
+ * A snapshot that the client has named outlives its connection for a while, so that the client can resume the download.
  */
 import { createHash } from "node:crypto";
 import { open, readdir, rm, stat } from "node:fs/promises";
@@ -24,21 +24,32 @@ import { CutSnapshots } from "./cut-snapshots.js";
 import { HeldPieces } from "./held-pieces.js";
 import { LOG_FOLDER } from "../../storage/offline/log-folder.js";
 
-/** While this folder exists, its hard links keep old segments on the disk, so merging frees no space. */
+/**
+ * The directory of the snapshot that is being sent. While it exists, its hard links keep old segments on the disk, so
+ * compaction frees no space.
+ */
 const SNAPSHOT_FOLDER = "backup.tmp";
 
-/** How long a named snapshot is kept after its connection was cut. The reader may have been killed. */
+/**
+ * How long a named snapshot is kept after its connection broke. It is short, because the client may have been killed.
+ */
 const KEPT_MS = 60_000;
-/** The same if the reader had stopped reading: it may be uploading one file over a slow line. */
+/**
+ * How long a named snapshot is kept if the client had stopped reading before the connection closed. Such a client may
+ * be busy uploading one file over a slow connection.
+ */
 const KEPT_FOR_SLOW_MS = 3_600_000;
-/** The id of a snapshot that belongs to no cut of the cluster. */
+/**
+ * `CutSnapshots` keeps snapshots by the id of their cut, which is a set of snapshots that all members take together.
+ * This id stands for a snapshot that this node takes on its own.
+ */
 const OWN_CUT = 0;
 
 interface Taken {
   readonly name: string | undefined;
   readonly plan: StreamPlan;
   readonly checkpoints: Checkpoint[];
-  /** Undefined while no connection reads it. */
+  /** The stream that is being sent. Undefined while no client is downloading the snapshot. */
   stream?: Readable | undefined;
   expiry?: NodeJS.Timeout;
 }
@@ -59,8 +70,8 @@ export class FolderSnapshots implements Snapshots {
   }
 
   /**
-   * Deletes the snapshots that an earlier process has left. The caller must have locked the data folder.
-   * `truncations` tells how often the running log has cut a file, as it does when the disk is full.
+   * Deletes the snapshots that an earlier process has left behind. The caller must have locked the data directory.
+   * `truncations` returns how often the running log has truncated a file, as it does when the disk is full.
    */
   static async open(
     data: string,
@@ -76,21 +87,24 @@ export class FolderSnapshots implements Snapshots {
     const { name, offset = 0 } = resuming ?? {};
     if (name !== undefined && this.#taken?.name === name) return this.#send(this.#taken, offset);
     if (offset > 0 || (cut !== undefined && !this.cuts.has(cut))) return { kind: "gone" };
-    // A snapshot that is only kept gives way, so that a killed reader delays no other.
+    // Only a download in progress blocks a new snapshot. One that is merely kept for resuming is replaced, so that a
+    // killed client delays no other.
     if (this.#isTaking || this.#taken?.stream !== undefined) return { kind: "busy" };
     this.#isTaking = true;
     try {
       await this.#clear();
       const folder = join(this.data, SNAPSHOT_FOLDER);
       const truncations = this.truncations();
-      // Reading the identity rebuilds the index of all keys. That is too much for a backup that sends only new bytes.
+      // Checking the member's identity in the snapshot rebuilds the index of all keys. That costs too much for an
+      // incremental backup, so only full backups do it.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
       // The snapshot consists of hard links. A copy of the open segments could take the last free space of the disk.
       if (cut === undefined) this.cuts.keep(OWN_CUT, this.snapshotOfLog());
       const lengths = await this.cuts.move(cut ?? OWN_CUT, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);
       let plan = await this.#plan(files, held, truncations);
-      // What was remembered about the pieces may have become wrong meanwhile.
+      // The log has truncated a file meanwhile, so the comparison of the pieces may be outdated. Send all open files
+      // whole.
       if (this.truncations() !== truncations) plan = await this.#plan(files, held && { have: held.have }, truncations);
       this.#taken = { name, plan, checkpoints: [] };
       return this.#send(this.#taken, 0);
@@ -126,7 +140,7 @@ export class FolderSnapshots implements Snapshots {
       }
     }
     const stream = Readable.from(contents(), { objectMode: false, highWaterMark: 1 });
-    // The reader may notice the end of its earlier connection before we do.
+    // End the earlier download of this snapshot: the client may notice a broken connection and resume before we do.
     taken.stream?.destroy();
     clearTimeout(taken.expiry);
     taken.stream = offset < bytes ? stream : undefined;
@@ -137,7 +151,7 @@ export class FolderSnapshots implements Snapshots {
       if (taken.stream !== stream) return;
       taken.stream = undefined;
       const keptMs = performance.now() - readAtMs < KEPT_MS ? KEPT_MS : KEPT_FOR_SLOW_MS;
-      // If this fails, the next snapshot tries again, and reports it.
+      // If the removal fails, the next call of `take` tries it again, and reports the error.
       taken.expiry = setTimeout(() => void this.#clear().catch(() => {}), keptMs).unref();
     };
     return { kind: "snapshot", bytes, stream, discard };
@@ -151,7 +165,10 @@ export class FolderSnapshots implements Snapshots {
   }
 }
 
-/** FORMAT comes last: without it, the received folder does not count as a backup. */
+/**
+ * Lists a snapshot's files in the order in which they are sent. FORMAT comes last, because a received directory without
+ * it does not count as a backup.
+ */
 async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Promise<readonly BackupFile[]> {
   const names = (await readdir(join(folder, LOG_FOLDER))).toSorted();
   const files: BackupFile[] = [];
@@ -165,7 +182,10 @@ async function filesOf(folder: string, lengths: ReadonlyMap<string, number>): Pr
   return files;
 }
 
-/** The beginning of an index file: the store's salt, the segment's number, and the length and count of its records. */
+/**
+ * The size of the header of a segment's index file, which has the store's salt, the segment's number, and the length
+ * and count of its records.
+ */
 const INDEX_HEAD_BYTES = 48;
 const INDEX_CHECK_BYTES = 8;
 

@@ -1,6 +1,7 @@
 /**
- * A data folder that is being restored. It is made in a hidden folder inside its target and then moved up, because the
- * target may be a mount point: that can't be renamed, and the folder around it may be small or read-only.
+ * Builds a restored data directory in a hidden subdirectory of its target, and then moves the files up. The usual
+ * rename of a sibling directory would fail if the target is a mount point: that cannot be renamed, and its parent may
+ * be small or read-only.
  */
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
@@ -13,7 +14,10 @@ import { keepOwner, makePrivateFolder } from "../../storage/data-folder/owner.js
 import { syncFolder } from "../../storage/data-folder/sync-folder.js";
 import { isFull, unwritable } from "../../storage/data-folder/unwritable.js";
 
-/** While it is there without a FORMAT file, no node starts on the target, and the next restore begins anew. */
+/**
+ * The name of the hidden subdirectory. While a target has it and no FORMAT file, no node starts there, and the next
+ * restore clears the target and begins again.
+ */
 const STAGE = ".restoring";
 
 class StagedFolder {
@@ -22,7 +26,9 @@ class StagedFolder {
     readonly isNew: boolean,
   ) {}
 
-  /** @throws DataFolderError unless `data` is new, empty, or has only what a killed restore left */
+  /**
+   * Prepares the target `data`. @throws DataFolderError unless it is new, empty, or has only what a killed restore left
+   */
   static async begin(data: string): Promise<StagedFolder> {
     const target = resolve(data);
     try {
@@ -45,12 +51,12 @@ class StagedFolder {
     }
   }
 
-  /** Where the caller makes the data folder. It does not exist yet. */
+  /** The path at which the caller must create the data directory. It does not exist yet. */
   get data(): string {
     return join(this.target, STAGE, "data");
   }
 
-  /** Another path on the same disk, which is deleted at the end. */
+  /** A path on the same disk for downloaded files. It is deleted when the restore ends. */
   get scratch(): string {
     return join(this.target, STAGE, "received");
   }
@@ -73,7 +79,10 @@ class StagedFolder {
 
 export type { StagedFolder };
 
-/** Lets `make` fill a folder for each of `targets`. If one fails, none of them is made. */
+/**
+ * Lets `make` fill a staged directory for each of `targets`, and then completes them all. If one fails, none is
+ * created.
+ */
 export async function staged<T extends { readonly data: string }>(
   targets: readonly string[],
   make: (folder: StagedFolder, index: number) => Promise<T>,
@@ -85,7 +94,8 @@ export async function staged<T extends { readonly data: string }>(
     for (const [index, folder] of folders.entries()) made.push({ ...(await make(folder, index)), data: folder.target });
   } catch (error) {
     for (const folder of folders) await folder.discard();
-    // Errors of reading the backup have the same codes as missing permissions here.
+    // Only a full disk is blamed on the target. A permission error has the same code whether it came from the target or
+    // from reading the backup.
     const target = folders.length === targets.length && isFull(error) ? folders[made.length]?.target : undefined;
     const full = target && unwritable(error, "the directory", target);
     throw full ? new DataFolderError(`nothing was restored: ${full.message}`, { cause: error }) : error;

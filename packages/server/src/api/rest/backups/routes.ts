@@ -1,7 +1,8 @@
 /**
- * `GET /v1/backup`: a snapshot of this node's data folder as a stream. `POST` names what the client has from an
- * earlier backup, which is left out. Neither changes anything. `/v1/backup/cuts` makes the snapshots of all members fit
- * together.
+ * The routes for backups. `GET /v1/backup` streams a snapshot of this node's data directory. `POST /v1/backup` does the
+ * same, but leaves out what its body lists as stored by an earlier backup. Neither changes any data.
+ * `POST /v1/backup/cuts` has all members take snapshots that together show one moment (a cut), which a backup then
+ * downloads from each.
  */
 import type { CutView } from "@kvorum/core";
 import { readBody } from "../../../network/http/body.js";
@@ -36,7 +37,7 @@ function takeCut(exchange: Exchange, target: Target): void {
 function whole(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const snapshots = snapshotsOf(exchange);
-  // HEAD does not state a length, because that would require a snapshot.
+  // The response to HEAD has no length, because the node would have to take a snapshot to know it.
   if (exchange.request.method === "HEAD") return exchange.send(200, { "Content-Type": BACKUP_TYPE }, undefined);
   take(exchange, snapshots);
 }

@@ -16,7 +16,7 @@ import {
 } from "node:crypto";
 import { parseRecipient, publicKey, rawPublicKey } from "./age-keys.js";
 
-/** The file was changed or cut off, or none of the keys can read it. */
+/** An encrypted file was changed or truncated, or none of the given secret keys can decrypt it. */
 export class UnreadableError extends Error {
   override readonly name = "UnreadableError";
 }
@@ -29,7 +29,7 @@ const FILE_KEY_BYTES = 16;
 const NONCE_BYTES = 16;
 const TAG_BYTES = 16;
 const CHUNK_BYTES = 64 * 1024;
-/** Longer headers are refused. One with a hundred recipients has 11 kB. */
+/** A file with a longer header is refused. For comparison, a header with a hundred recipients has 11 kB. */
 const HEADER_BYTES_MAX = 64 * 1024;
 
 /** Encrypts `contents` for the public keys `recipients`, of which there is at least one. */
@@ -48,7 +48,7 @@ export async function* encrypted(
     yield seal(key, chunkNonce(counter++, isLast), chunk);
 }
 
-/** The size of what {@link encrypted} makes of `bytes` for so many recipients. */
+/** The size in bytes that {@link encrypted} produces from `bytes` bytes of plain text for that number of recipients. */
 export function encryptedBytes(bytes: number, recipients: number): number {
   const header = `${INTRO}\n`.length + recipients * "-> X25519 \n\n".length + "--- \n".length;
   const keys = (2 * recipients + 1) * base64(Buffer.alloc(32)).length;
@@ -90,7 +90,11 @@ function stanzaFor(recipient: Buffer, fileKey: Buffer): string {
 
 const STANZA = /^-> X25519 ([A-Za-z0-9+/]{43})\n([A-Za-z0-9+/]{43})$/gm;
 
-/** The key of the file, if one of our keys can read it, and if the header was not changed. */
+/**
+ * Unwraps the file's symmetric key from its header, with one of our secret keys (`identities`), and checks the header's
+ * MAC.
+ * @throws UnreadableError if no key fits, or if the header was changed
+ */
 function fileKeyOf(header: string, identities: readonly KeyObject[]): Buffer {
   const end = header.lastIndexOf("--- ");
   for (const [, share = "", wrapped = ""] of header.matchAll(STANZA)) {
@@ -132,7 +136,10 @@ async function readHeader(
   }
 }
 
-/** Pieces of exactly `size` bytes, except for the last one. There is always a last one, which may be empty. */
+/**
+ * Divides a stream into chunks of exactly `size` bytes, except for the last chunk. There is always a last one, which
+ * may be empty.
+ */
 async function* chunked(
   contents: AsyncIterable<Uint8Array>,
   size: number,
@@ -145,7 +152,7 @@ async function* chunked(
     if (bytes <= size) continue;
     const all = Buffer.concat(held);
     let at = 0;
-    // A full piece is held back until another byte follows, because it may be the last one.
+    // A full chunk is held back until another byte follows, because until then it may be the last one.
     for (; bytes - at > size; at += size) yield { chunk: all.subarray(at, at + size), isLast: false };
     held = [all.subarray(at)];
     bytes -= at;
@@ -165,7 +172,7 @@ function seal(key: Buffer, nonce: Buffer, plain: Uint8Array): Buffer {
   return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]);
 }
 
-/** Undefined if the key is wrong or the bytes were changed. */
+/** Decrypts one chunk. Returns undefined if the key is wrong or the bytes were changed. */
 function unseal(key: Buffer, nonce: Buffer, sealed: Buffer): Buffer | undefined {
   const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
   decipher.setAuthTag(sealed.subarray(-TAG_BYTES));

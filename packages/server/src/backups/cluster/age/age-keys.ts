@@ -9,7 +9,7 @@ import { ConfigError } from "../../../config/config-error.js";
 const PUBLIC = "age";
 const SECRET = "age-secret-key-";
 const KEY_BYTES = 32;
-/** What DER has before the 32 bytes of a key (RFC 8410). */
+/** The fixed bytes that come before the 32 bytes of an X25519 key in its DER encoding (RFC 8410). */
 const PUBLIC_HEAD = Buffer.from("302a300506032b656e032100", "hex");
 const SECRET_HEAD = Buffer.from("302e020100300506032b656e04220420", "hex");
 
@@ -21,7 +21,7 @@ export function parseRecipient(text: string): Buffer {
 }
 
 /**
- * The secret keys in the text of a key file: one a line, between comments. @throws ConfigError if it has no key
+ * Parses a key file, which has one secret key on each line and may have comments. @throws ConfigError if it has no key
  */
 export function parseIdentities(text: string): readonly KeyObject[] {
   const lines = text.split("\n").map((line) => line.trim());
@@ -34,7 +34,7 @@ export function publicKey(bytes: Uint8Array): KeyObject {
   return createPublicKey({ key: Buffer.concat([PUBLIC_HEAD, bytes]), format: "der", type: "spki" });
 }
 
-/** The public key of a secret one. */
+/** The 32 bytes of the public key that belongs to a secret key. */
 export function rawPublicKey(key: KeyObject): Buffer {
   return createPublicKey(key).export({ format: "der", type: "spki" }).subarray(PUBLIC_HEAD.length);
 }
@@ -43,7 +43,7 @@ function secretKey(bytes: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.concat([SECRET_HEAD, bytes]), format: "der", type: "pkcs8" });
 }
 
-/** A new pair of keys, as text. */
+/** Generates a key pair in age's text form: `recipient` is the public key, and `identity` the secret one. */
 export function drawKeys(): { readonly recipient: string; readonly identity: string } {
   const { privateKey } = generateKeyPairSync("x25519");
   const secret = privateKey.export({ format: "der", type: "pkcs8" }).subarray(SECRET_HEAD.length);
