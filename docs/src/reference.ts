@@ -42,9 +42,9 @@ function unused(): never {
   throw new Error("the reference has no running node");
 }
 
-/** The text of all TypeScript files below a folder of the server. */
-function sourceOf(folder: string): string {
-  const path = join(root, "packages/server/src", folder);
+/** The text of all TypeScript files of the server. */
+function sourceOf(): string {
+  const path = join(root, "packages/server/src");
   const files = readdirSync(path, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
   return files
     .toSorted()
@@ -54,7 +54,7 @@ function sourceOf(folder: string): string {
 
 /** Throws if the server's source has a name of this pattern that the page would lack. */
 function demandAll(pattern: RegExp, known: readonly string[]): void {
-  for (const [, name = ""] of sourceOf("").matchAll(pattern))
+  for (const [, name = ""] of sourceOf().matchAll(pattern))
     if (!known.includes(name)) throw new Error(`add ${name} to docs/src/reference.ts`);
 }
 
@@ -101,7 +101,7 @@ async function commandLine(): Promise<string[]> {
   const uses = program.commands.flatMap(optionsOf);
   // Other commands give some of these names another meaning, and explain that themselves.
   const common = program.commands
-    .filter((command) => ["put", "get"].includes(command.name()))
+    .filter((command) => ["put", "get", "range"].includes(command.name()))
     .flatMap(optionsOf)
     .filter((option, at, all) => all.findIndex((each) => isSame(each, option)) === at)
     .filter((option) => uses.filter((each) => isSame(each, option)).length >= SHARED_BY_MIN);
@@ -340,7 +340,8 @@ function memorySection(): string[] {
       ["share", "holds", ...budgets],
       shares.map(([name, what]) => [name, what, ...plans.map((plan) => mib(plan.shares[name]))]),
     ),
-    "The following limits are derived from the budget, also in MiB. Some never drop below what the largest " +
+    "The following limits are derived from the budget, also in MiB, and are explained in " +
+      "[memory-shares.ts](../../packages/core/src/base/memory-shares.ts). Some never drop below what the largest " +
       "request needs, so [large requests can exceed a small share](../../design/decisions/0080-one-budget-of-memory.md).",
     table(
       ["limit", ...budgets],
@@ -461,16 +462,23 @@ const exits: Readonly<Record<keyof typeof exitCodes, string>> = {
     "half of a transaction), or `repair --wait` could not reach every node",
 };
 
+/** The ports that do not serve the HTTP API send these, so its table of problems lacks them. */
+const WRONG_PORT_CODES = ["peer-port", "wrong-port"];
+
 function errors(): string[] {
+  const ofClient = Object.entries(clientErrors);
   const ofCluster = Object.entries(problemKinds)
     .toSorted(([, a], [, b]) => a.status - b.status)
     .map(([name, { status, title }]) => {
       const failure = failureCodes.find((each) => each === name);
-      const thrown = failure === undefined ? "" : code(errorOf({ code: failure, detail: "", effect: "none" }).name);
-      return [code(name), String(status), thrown, title];
+      const thrown =
+        failure === undefined
+          ? ofClient.find(([each]) => each === name)?.[1][0]
+          : errorOf({ code: failure, detail: "", effect: "none" }).name;
+      return [code(name), String(status), thrown === undefined ? "" : code(thrown), title];
     });
   // The commands have no table of these: each names its own where it fails.
-  const found = sourceOf("cli").matchAll(/(?:failedError\(\s*"|type: "urn:kvorum:)([\w-]+)",\s*(?:title: )?"([^"]+)"/g);
+  const found = sourceOf().matchAll(/(?:failedError\(\s*"|type: "urn:kvorum:)([\w-]+)",\s*(?:title: )?"([^"]+)"/g);
   const ofCommands = new Map([...found].map(([, name = "", title = ""]) => [name, title]));
   ofCommands.set("cluster-changed", "The nodes now belong to a different cluster");
   return [
@@ -482,18 +490,21 @@ function errors(): string[] {
     "The error of a failed write also has an `effect`. If it is `none`, nothing was written. If it is " +
       "`unknown`, the write may still take effect, so retry it with the same idempotency key.",
     "## From the cluster",
-    "Codes that have no class in the client occur only over HTTP.",
+    "Codes that have no class in the client occur only over HTTP. An HTTP request to the wrong port of a node " +
+      `fails with ${WRONG_PORT_CODES.map(code).join(" or ")}.`,
     table(["code", "HTTP status", "class in the client", "meaning"], ofCluster),
     "## From the TypeScript client",
     table(
       ["code", "class", "meaning"],
-      Object.entries(clientErrors).map(([name, [thrown, meaning]]) => [code(name), code(thrown), meaning]),
+      ofClient
+        .filter(([name]) => !(name in problemKinds))
+        .map(([name, [thrown, meaning]]) => [code(name), code(thrown), meaning]),
     ),
     "## From the command line",
     table(
       ["code", "meaning"],
       [...ofCommands.keys()]
-        .filter((name) => !(name in problemKinds))
+        .filter((name) => !(name in problemKinds) && !WRONG_PORT_CODES.includes(name))
         .toSorted()
         .map((name) => [code(name), ofCommands.get(name) ?? ""]),
     ),
