@@ -1,4 +1,4 @@
-/** All keys of a bucket, or all items of an ordered one, one page after another. */
+/** Lists all keys of a bucket, or all items of an ordered bucket, page by page. */
 import type { ItemKey } from "@kvorum/client";
 import { limits } from "@kvorum/core/checks";
 import type { KvorumApi } from "../rest-client/api.js";

@@ -1,4 +1,6 @@
-/** The content type of a file by its extension: a small table of common ones; all others count as plain bytes. */
+/**
+ * Guesses a file's content type from its extension. Extensions that are not in this small table count as plain bytes.
+ */
 
 export const DEFAULT_CONTENT_TYPE = "application/octet-stream";
 export const JSON_TYPE = "application/json";

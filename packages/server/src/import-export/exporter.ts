@@ -1,6 +1,6 @@
 /**
- * `export`: reads every key of a bucket with a quorum and hands its value on. For keys with siblings the chosen rule
- * decides, and the summary lists them.
+ * The engine of `kvorum export`: reads every key of a bucket with a quorum, and passes its value to a callback. A
+ * {@link SiblingRule} says what happens to keys with siblings, and the summary lists those keys.
  */
 import type { ItemKey } from "@kvorum/client";
 import { lastExpiry } from "@kvorum/core/checks";
@@ -9,25 +9,25 @@ import type { BulkStore, StoredValue } from "./store.js";
 
 /**
  * What `export` does with a key that has siblings. `merge`: exports their merge, or all of them if they conflict.
- * `refuse`: leaves the key out and exits with 4. `newest`: exports the newest sibling. `skip`: leaves the key out.
- * `all`: exports all of them, with their histories.
+ * `refuse`: leaves the key out, and the command exits with 4. `newest`: exports the newest sibling. `skip`: leaves the
+ * key out. `all`: exports all of them, with their change records.
  */
 export type SiblingRule = "merge" | "refuse" | "newest" | "skip" | "all";
 
 export interface ExportOptions {
   readonly prefix: string | undefined;
-  /** Undefined: as many at once as suits the store. */
+  /** How many keys are read concurrently. Undefined for the store's default, `BulkStore.width`. */
   readonly concurrency?: number | undefined;
   readonly siblings: SiblingRule;
-  /** Gets the versions of a key, the oldest first. Returns a promise if the export must wait. */
+  /** Called for each key with its versions, the oldest first. It may return a promise to apply backpressure. */
   readonly onEntry: (key: ItemKey, versions: readonly StoredValue[]) => Promise<void> | undefined;
 }
 
 export interface ExportSummary {
   exported: number;
-  /** How many of these were merged. */
+  /** How many of the exported keys had siblings that were merged into one value. */
   merged: number;
-  /** All other keys that had siblings, exported or not. */
+  /** The keys with siblings that were not merged, whether they were exported or not. */
   readonly conflicts: ItemKey[];
 }
 

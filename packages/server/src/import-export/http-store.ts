@@ -1,4 +1,7 @@
-/** The keys of a bucket over HTTP. A write that may have failed is sent again with its idempotency key, so that it never becomes a second version. */
+/**
+ * Reads and writes a bucket's keys in bulk over HTTP. A write that may have failed is retried with the same idempotency
+ * key, so that it never becomes a second version.
+ */
 import type { ItemKey } from "@kvorum/client";
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,7 +14,7 @@ import { bodyOf, bytesOf, versionsOf, type ImportEntry } from "./entry.js";
 import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore, ListedKey, StoredValue } from "./store.js";
 
-/** Together longer than a node needs to restart. */
+/** The backoff before each retry. In total it is longer than a node needs to restart. */
 const RETRY_MS = [100, 200, 400, 800, 1600, 3200] as const;
 const RETRY_AFTER_MAX_MS = 10_000;
 
@@ -23,7 +26,10 @@ export class HttpStore implements BulkStore {
   constructor(
     readonly api: KvorumApi,
     readonly bucket: BulkBucket,
-    /** The id of the cluster, if it is known. */
+    /**
+     * The cluster's id when the command began, to detect that another cluster has taken over the URL. Undefined if the
+     * token may not read it.
+     */
     readonly cluster: string | undefined,
     /** The pauses between attempts. A write is tried once more than there are pauses. */
     readonly retryMs: readonly number[] = RETRY_MS,
@@ -65,7 +71,10 @@ export class HttpStore implements BulkStore {
     if (historyIgnored === true) this.withoutHistory.push({ key: entry.key, sort: entry.sort });
   }
 
-  /** All attempts use the same context and idempotency key, so the cluster recognises them as one write. */
+  /**
+   * Writes one value. All attempts use the same causal context and idempotency key, so the cluster recognizes them as
+   * one write.
+   */
   async #put(entry: ImportEntry, context: string | undefined): Promise<void> {
     const body = await bodyOf(entry);
     const idempotencyKey = randomUUID();
@@ -82,8 +91,8 @@ export class HttpStore implements BulkStore {
       restore: this.bucket.skipsChecks,
     };
     await this.#persist((attempt) =>
-      // If the server cut the connection while it received the body, it may have refused the body. So the next attempt
-      // asks before it sends the body.
+      // If the server closed the connection while it received the body, it may have refused the body. So a retry sends
+      // the headers first (`offer`), and gets the refusal before it sends the body.
       this.api.put(this.bucket.name, entry, body, { ...kept, attempt, offer: attempt > 1 }),
     ).catch((error: unknown) => {
       if (!(ifAbsent && error instanceof CliError && error.problem.status === 412)) throw error;
@@ -113,7 +122,7 @@ export class HttpStore implements BulkStore {
     const { siblings } = (await this.api.envelope(this.bucket.name, key)).envelope;
     if (withHistory && siblings.length > 1) {
       const exported = await this.#persist(() => this.api.exportSiblings(this.bucket.name, key));
-      // The key may have been deleted just now.
+      // There is no result if the key was deleted between the two requests.
       return exported ?? [];
     }
     return siblings.toSorted((a, b) => a.timestamp - b.timestamp);
@@ -124,7 +133,7 @@ export class HttpStore implements BulkStore {
       const { status, body, headers } = await this.#persist(() => this.api.get(this.bucket.name, key, { merge: true }));
       return status === 200 ? { ...valueDocument(body), contentType: headers["content-type"] ?? "" } : undefined;
     } catch (error) {
-      // The key was deleted just now, or its versions are too large to be merged.
+      // 404: the key was deleted just now. 413: its versions are too large to be merged.
       if (error instanceof CliError && [404, 413].includes(error.problem.status ?? 0)) return undefined;
       throw error;
     }
@@ -141,7 +150,7 @@ export class HttpStore implements BulkStore {
   }
 }
 
-/** Repeats `work` with growing pauses, as long as the error is one that may pass. */
+/** Retries `work` with backoff and jitter, as long as its error may be temporary. */
 export async function persisting<T>(
   work: (attempt: number) => Promise<T>,
   beforeRetry: (error: unknown) => Promise<void> | void,

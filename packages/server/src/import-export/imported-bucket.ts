@@ -1,4 +1,7 @@
-/** The settings of the bucket that an import fills. A token may lack the right to read them, which matters only if the input has settings or siblings. */
+/**
+ * The settings of the bucket that an import fills. The token may lack the permission to read them, which matters only
+ * if the input has settings or siblings.
+ */
 import { nodeText } from "@kvorum/client/internal";
 import { notOrderedText } from "@kvorum/core/checks";
 import { isDeepStrictEqual } from "node:util";
@@ -11,7 +14,10 @@ import type { SourceItem } from "./entry.js";
 export class ImportedBucket {
   isConsistent = false;
   isOrdered = false;
-  /** False if the token may not read the settings. */
+  /**
+   * Whether `isConsistent` and `isOrdered` were read from the bucket. It stays false if the token may not read the
+   * settings.
+   */
   #isKindKnown = false;
   #config: Promise<BucketConfig> | undefined;
   #merging: Pick<BucketConfig, "merge" | "conflicts"> | undefined;
@@ -31,8 +37,9 @@ export class ImportedBucket {
   }
 
   /**
-   * Why the bucket refuses an entry with a sort key; undefined if it may take it.
-   * @throws Error unless `hasOthers`, because an input with such entries alone would give that reason for each.
+   * Why the bucket cannot take an entry with a sort key; undefined if it may. `hasOthers` says that the input also has
+   * entries without a sort key.
+   * @throws Error if it has none, so that the import stops instead of reporting the same reason for every entry
    */
   sortProblem(hasOthers: boolean): string | undefined {
     if (!this.#isKindKnown || this.isOrdered) return undefined;
@@ -40,7 +47,10 @@ export class ImportedBucket {
     return `has a sort key, and ${notOrderedText(this.name)}`;
   }
 
-  /** Warns about merge rules that do not apply to the item's value. A file is checked when it is read. */
+  /**
+   * Warns about merge rules of the bucket that do not apply to the item's value. If the value is a file that is read
+   * later, the returned item checks it then.
+   */
   checked(item: SourceItem): SourceItem {
     const { entry } = item;
     const merging = this.#merging;
@@ -65,14 +75,17 @@ export class ImportedBucket {
     this.#isKindKnown = true;
   }
 
-  /** Why the bucket would keep only one of several siblings; undefined if it keeps all. */
+  /** Why the bucket would keep only one of a key's siblings. Undefined if it keeps them all. */
   async siblingsProblem(): Promise<string | undefined> {
     if (this.isConsistent) return "it is consistent";
     const { conflicts } = await (this.#config ??= this.api.bucket(this.name));
     return conflicts === "lww" ? 'its setting "conflicts" is lww' : undefined;
   }
 
-  /** Changes only what differs, so that a second import needs no right to configure. */
+  /**
+   * Applies the settings from an export. It sends only those that differ, so that a repeated import needs no permission
+   * to configure.
+   */
   async configure(settings: BucketChange): Promise<void> {
     if (!this.takesSettings) return;
     try {

@@ -1,4 +1,4 @@
-/** Stores many entries at the same time, and reports each that is not stored. */
+/** The engine of `kvorum import`: stores many entries concurrently, and reports each one that was not stored. */
 import { KvorumError, WriteWindow } from "@kvorum/client/internal";
 import { limits } from "@kvorum/core/checks";
 import { CliError, messageOf, problemLine } from "../terminal/exit.js";
@@ -19,30 +19,33 @@ import { isOtherCluster } from "./same-cluster.js";
 import type { BulkStore, Gathering } from "./store.js";
 
 export interface ImportOptions {
-  /** Undefined: as many at once as suits the store. */
+  /** How many keys are written concurrently. Undefined for the store's default, `BulkStore.width`. */
   readonly concurrency?: number | undefined;
   /**
-   * Write without reading the key's context first. This halves the requests, but an existing value stays as a sibling
-   * of the new one.
+   * Write without reading the key's causal context first. This halves the requests, but an existing value stays as a
+   * sibling of the new one.
    */
   readonly blind: boolean;
-  /** Applies settings, and knows whether siblings can be stored. */
+  /** The target bucket, which applies the input's settings, and knows whether it can store siblings and sort keys. */
   readonly bucket?: ImportedBucket;
   readonly onProgress?: (done: number, summary: ImportSummary) => void;
 }
 
 export interface ImportSummary {
-  /** Different keys. While the import runs, a repeated key still counts each time. */
+  /**
+   * The number of distinct keys stored. Until the import has ended, a key that occurs twice in the input still counts
+   * twice.
+   */
   stored: number;
-  /** Entries that were stored under the key of an earlier one. */
+  /** The number of entries whose key had already occurred in the input. */
   repeated: number;
-  /** Values that were left out because their time is over. */
+  /** The number of values that were left out because they have expired. */
   expired: number;
   /** The size of all stored values together. */
   bytes: number;
   retries: number;
   readonly skipped: Rejected[];
-  /** Values above the server's size limit. */
+  /** The entries that were not stored because their values exceed the server's size limit. */
   readonly tooLarge: Rejected[];
   readonly failed: Rejected[];
   /** Why the import stopped before its end. Undefined if every entry was tried. */
@@ -74,7 +77,7 @@ export async function importAll(
     else if (rejected !== undefined) (rejected.kind === "skipped" ? summary.skipped : summary.failed).push(rejected);
     options.onProgress?.(progress, summary);
   };
-  // Who limits the keys that are written at the same time wants single writes.
+  // A user who sets `--concurrency` wants that many single writes, so the entries are then not batched.
   const gathering = options.concurrency === undefined ? store.gather(importer.ended) : undefined;
   try {
     const alone = leftBy(gathering, source, importer);
@@ -93,7 +96,7 @@ export async function importAll(
   return summary;
 }
 
-/** Gathers what can be written together, and returns the other items. */
+/** Passes the entries that can be batched to `gathering`, and yields all other items, which are handled one by one. */
 async function* leftBy(
   gathering: Gathering | undefined,
   source: ImportSource,
@@ -113,7 +116,8 @@ async function* leftBy(
         yield { ...itemOf(problem, item.line ?? 0), progress: item.progress };
         continue;
       }
-      // A gathered value would overtake an earlier one of its key that still waits.
+      // An entry is not batched while a single write of the same key is pending, because the batch could overtake that
+      // earlier value.
       if (
         entry !== undefined &&
         !importer.alone.has(identityOf(entry)) &&
@@ -132,10 +136,10 @@ async function* leftBy(
 }
 
 class Importer {
-  /** The error that showed that the cluster can't be reached. */
+  /** Set to the error that showed that the cluster is unreachable or was replaced. It ends the import. */
   gone: unknown;
   readonly keys = new KeyCount();
-  /** The last entry of each key that is being written alone. */
+  /** For each key with a pending single write, outside of any batch: its latest entry. */
   readonly alone = new Map<string, ImportEntry>();
   /**
    * The size of the smallest value that the server has refused as too large. Values of at least this size are not sent
@@ -177,14 +181,17 @@ class Importer {
       this.ended(live, undefined);
     } catch (error) {
       this.ended(entry, error);
-      // The window must see the failure, or it would count it as a delayed answer.
+      // Rethrow, so that `#window` sees a failure. Otherwise it would take the write for a slow success.
       throw error;
     } finally {
       if (this.alone.get(identityOf(entry)) === entry) this.alone.delete(identityOf(entry));
     }
   }
 
-  /** Writing a value that has expired would remove the key's live value. */
+  /**
+   * Removes the expired versions from an entry, and returns undefined if none is left. Writing an expired value would
+   * replace, and so delete, the key's live value.
+   */
   #withoutExpired(entry: ImportEntry): ImportEntry | undefined {
     if (entry.later === undefined && typeof entry.expires !== "number") return entry;
     const versions = versionsOf(entry);
@@ -208,7 +215,8 @@ class Importer {
   };
 
   #tooLarge(entry: ImportEntry): void {
-    // Siblings may be refused for their sum, which says nothing about smaller values.
+    // Remember the size of all the entry's versions together. Siblings may be refused for their sum, which says nothing
+    // about a single smaller value.
     const bytes = sizeOf(entry);
     this.#refusedBytes = Math.min(this.#refusedBytes, bytes);
     const reason = `${bytes} bytes exceed the server's limit`;
@@ -220,7 +228,10 @@ function sizeOf({ bytes, later }: ImportEntry): number {
   return later?.reduce((sum, version) => sum + version.bytes, bytes) ?? bytes;
 }
 
-/** Equal for entries that replace each other. No key has a lone surrogate. */
+/**
+ * A string that is equal for entries with the same key and sort key. The separator is a lone surrogate, which no valid
+ * key contains.
+ */
 function identityOf({ key, sort = "" }: ImportEntry): string {
   return sort === "" ? key : `${key}\ud800${sort}`;
 }
@@ -230,7 +241,10 @@ function isTooLarge(error: unknown): boolean {
   return error instanceof CliError && error.problem.status === 413;
 }
 
-/** There was not even a connection, or another cluster answers. */
+/**
+ * Whether an error means that all further writes would fail too: no connection could be made, or a different cluster
+ * now responds.
+ */
 function isGone(error: unknown): boolean {
   if (error instanceof KvorumError) return error.code === "unreachable" || error.code === "cluster-changed";
   return isOtherCluster(error) || (error instanceof ConnectionError && error.effect === "none");

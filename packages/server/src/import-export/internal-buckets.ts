@@ -1,9 +1,9 @@
-/** The buckets that `import` and `restore` must not fill (I1174). */
+/** Keeps `import` and `restore` out of Kvorum's internal buckets (I1174). */
 import { LOCKS_BUCKET } from "@kvorum/client/internal";
 import { isTableBucket, SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { usageError } from "../terminal/exit.js";
 
-/** @throws CliError if Kvorum itself keeps the bucket's keys */
+/** @throws CliError for the system bucket, the bucket of locks, and the buckets of DynamoDB tables */
 export function refuseInternal(bucket: string): void {
   if (bucket === SYSTEM_BUCKET)
     throw usageError(`${bucket} belongs to the cluster itself, and is restored only with it`);

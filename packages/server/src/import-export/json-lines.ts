@@ -1,6 +1,7 @@
 /**
- * Kvorum's own lines, which `export` writes and `import` reads: `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}`, `{"key","sort"?,"siblings":[…]}` with
- * such values and their `"history"`, and `{"settings":{…}}`. A value is a text, or any other JSON value, which is stored as JSON.
+ * The JSON lines that `export` writes and `import` reads:
+ * `{"key","sort"?,"value","encoding"?,"contentType"?,"expires"?}`, `{"key","sort"?,"siblings":[…]}` with such values and their `"history"`, and `{"settings":{…}}`.
+ * A value is a text, or any other JSON value, which is stored as JSON.
  */
 import type { ItemKey } from "@kvorum/client";
 import type { BucketChange, BucketConfig, EverySetting } from "@kvorum/core";
@@ -23,7 +24,10 @@ type Fields = Readonly<Record<string, unknown>>;
 const VERSION_FIELDS: readonly string[] = ["value", "encoding", "contentType", "expires"];
 export const LINE_FIELDS: readonly string[] = ["key", "sort", ...VERSION_FIELDS];
 
-/** Returns the entry, or the reason why the line is not one. `json`: the line's text, which has the digits of its numbers. */
+/**
+ * Turns a parsed line into an entry, or returns why it is invalid. `json` is the line's text, from which a JSON value
+ * is copied so that its numbers keep their digits.
+ */
 export function lineEntry(fields: Fields, json: string): ImportEntry | string {
   const { key, sort, siblings } = fields;
   const foreign = foreignField(fields, siblings === undefined ? LINE_FIELDS : ["key", "sort", "siblings"]);
@@ -76,8 +80,9 @@ function versionOf({ key, sort }: ItemKey, fields: Fields, json: string): Import
 }
 
 /**
- * Compact JSON, if that differs from the line in layout alone. A value that JavaScript would write in
- * another way, such as one with 10.0 or a long number, is stored as it stands in its line.
+ * The text to store for a JSON value. It is compacted if that changes only its layout, or if it spans lines. A value
+ * that JavaScript would print differently, such as one with 10.0 or a very long number, is stored as it stands in its
+ * line.
  */
 function storedJson(written: string, value: unknown): string {
   const printed = JSON.stringify(value);
@@ -86,7 +91,10 @@ function storedJson(written: string, value: unknown): string {
   return compacted === printed || written.includes("\n") ? compacted : written;
 }
 
-/** Refuses texts that an export would write differently, such as base64 with stray characters. */
+/**
+ * Decodes a line's value into bytes, or returns why it is invalid. It refuses a text that would not survive a round
+ * trip, such as base64 with stray characters.
+ */
 function decode(value: string, encoding: unknown): Buffer | string {
   if (encoding === "utf8") {
     const bytes = Buffer.from(value, "utf8");
@@ -100,7 +108,10 @@ function decode(value: string, encoding: unknown): Buffer | string {
   return bytes.toString("base64").replace(/=+$/, "") === plain ? bytes : `has a "value" that is not base64`;
 }
 
-/** Undefined if the line is not one of settings. The server checks their values, and a line may have only some. */
+/**
+ * The bucket settings in a line `{"settings":{…}}`; undefined for any other line. The line may have only some settings,
+ * and the server validates their values.
+ */
 export function settingsOf(fields: Fields): BucketChange | undefined {
   const { settings } = fields;
   return isObject(settings) && settingNames.some((name) => name in settings) && Object.keys(fields).length === 1
@@ -108,7 +119,10 @@ export function settingsOf(fields: Fields): BucketChange | undefined {
     : undefined;
 }
 
-/** Without `n`, which belongs to the cluster. */
+/**
+ * The line with a bucket's settings for an export. It leaves out the replication factor `n`, which is a setting of the
+ * cluster.
+ */
 export function settingsLine({
   conflicts,
   r,
@@ -123,7 +137,7 @@ export function settingsLine({
 }: BucketConfig): {
   readonly settings: BucketChange;
 } {
-  // JSON leaves out the settings that are undefined.
+  // `JSON.stringify` leaves out the settings that are undefined here.
   const settings = {
     consistency: consistency === "consistent" ? consistency : undefined,
     ordered: ordered || undefined,
@@ -142,7 +156,7 @@ export function settingsLine({
 export interface LineStyle {
   /** The bucket gives new values a TTL, so the line of a value that never expires must say so. */
   readonly bucketHasTtl?: boolean;
-  /** Every value is a string, also one that is JSON. */
+  /** Write every value as a JSON string, also a value that is JSON itself. */
   readonly asText?: boolean | undefined;
 }
 
@@ -153,7 +167,10 @@ export function jsonLine({ key, sort }: ItemKey, versions: readonly StoredValue[
   return each.length === 1 ? `{${names},${each[0]}}` : `{${names},"siblings":[{${each.join("},{")}}]}`;
 }
 
-/** Without braces. JSON is copied as text, so that its numbers keep their spelling. */
+/**
+ * The JSON fields of one version, without the surrounding braces. A JSON value is copied as text, so that its numbers
+ * keep their spelling.
+ */
 function versionFields(version: StoredValue, { bucketHasTtl = false, asText = false }: LineStyle): string {
   const { value, encoding, contentType, expires = bucketHasTtl ? null : undefined } = version;
   const isJson = !asText && fitsInLine(version);
@@ -166,7 +183,10 @@ function versionFields(version: StoredValue, { bucketHasTtl = false, asText = fa
   return `"value":${isJson ? value : JSON.stringify(value)}${others && `,${others}`}`;
 }
 
-/** Whether the value is an object or a list that `import` stores with the same bytes, and in which a script that parses it rounds no number. */
+/**
+ * Whether a value can be written into the line as JSON instead of as a string. It must be an object or array on one
+ * line, `import` must store the same bytes again, and a script that parses it must round no number.
+ */
 function fitsInLine({ value, encoding, contentType }: StoredValue): boolean {
   if (encoding !== "utf8" || contentType !== JSON_TYPE || !/^[{[][^\r\n]*[\]}]$/.test(value)) return false;
   if (nestingProblem(value) !== undefined) return false;

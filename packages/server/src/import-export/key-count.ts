@@ -1,6 +1,6 @@
 /**
- * Counts different keys in little memory. It keeps a hash of 64 bits for each key, sorted into parts by some of its bits. Full parts go to a temporary
- * file, and are counted one at a time.
+ * Counts distinct keys in little memory. It keeps a 64-bit hash of each key, in one of 256 parts chosen by the hash. A
+ * part's full blocks are spilled to a temporary file, and at the end the parts are sorted and counted one at a time.
  */
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from "node:fs";
@@ -10,10 +10,10 @@ import { join } from "node:path";
 const PARTS = 256;
 
 interface Part {
-  /** Two numbers for each hash. */
+  /** The block that is being filled. Each hash takes two 32-bit words. */
   readonly block: Uint32Array;
   used: number;
-  /** Full blocks: their places in the file, or themselves if the file cannot be written. */
+  /** The full blocks: each is an offset in the temporary file, or the block itself if the file could not be written. */
   readonly full: (number | Uint32Array)[];
 }
 
@@ -43,7 +43,7 @@ export class KeyCount {
     part.used = 0;
   }
 
-  /** Returns the number of different keys. Call it once. */
+  /** Returns the number of distinct keys, and closes the temporary file. Call it only once. */
   end(): number {
     let count = 0;
     for (const { block, used, full } of this.#parts) {
@@ -66,14 +66,14 @@ export class KeyCount {
       if (this.#file === undefined) {
         const path = join(tmpdir(), `kvorum-import-${randomUUID()}`);
         this.#file = openSync(path, "wx+", 0o600);
-        // The system frees it when the process ends, also after a kill.
+        // Delete the name at once, so that the system frees the file when the process ends, also after a kill.
         unlinkSync(path);
       }
       const place = this.#fileBytes;
       this.#fileBytes += block.byteLength;
       if (writeSync(this.#file, block, 0, block.byteLength, place) === block.byteLength) return place;
     } catch {
-      // A container may have no folder to write to.
+      // A container may have no writable temporary directory. The block then stays in memory.
     }
     return block.slice();
   }

@@ -8,7 +8,7 @@ const PROBES = 4;
 export class KeyFilter {
   readonly #bits = new Uint32Array(BITS / 32);
 
-  /** Takes the key's hash, and returns whether the key may have been added before. */
+  /** Adds a key by its 64-bit hash, and returns whether the key may have been added before. */
   add(hash: bigint): boolean {
     const step = Number(BigInt.asUintN(32, hash >> 32n)) | 1;
     let at = Number(BigInt.asUintN(32, hash)) | 0;

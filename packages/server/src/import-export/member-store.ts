@@ -1,6 +1,7 @@
 /**
- * The keys of a bucket by the peer protocol, each directly from an owner. A key is read before it is written only if it may have a value: reads would be half
- * of the work of loading an empty bucket.
+ * Reads and writes a bucket's keys in bulk over the peer protocol, each directly at one of its owners. A key's causal
+ * context is read before the write only if the key may have a value, because those reads would be half of the work of
+ * loading an empty bucket.
  */
 import type { ItemKey, Key } from "@kvorum/client";
 import { isUtf8 } from "node:buffer";
@@ -26,23 +27,29 @@ import { KeyFilter } from "./key-filter.js";
 import type { BulkBucket, BulkStore, Gathering, ListedKey, StoredValue } from "./store.js";
 
 const CONNECT_MS = 2_000;
-/** For one write with its retries: longer than a node needs to restart. */
+/** The timeout of one write including its retries. It is longer than a node needs to restart. */
 const PATIENCE_MS = 20_000;
-/** How many values an export asks for at once, and how long it waits for them. */
+/** How many values an export requests in one page. `LIST_MS` is the timeout of that request. */
 const VALUES_LISTED = 4_000;
 const LIST_MS = 10_000;
-/** An import of fewer keys reads each of them. */
+/**
+ * After this many writes, the import lists the bucket's keys, to learn which keys are new. A smaller import just reads
+ * each key.
+ */
 const FEW_KEYS = 1_000;
-/** A bucket with more keys is not listed: reading those that are imported costs less. */
+/** The listing is abandoned at this many keys. In a larger bucket, reading each imported key costs less. */
 const LISTED_MAX = 500_000;
 
 export class MemberStore implements BulkStore {
   readonly width = 512;
   readonly #counts = { target: undefined, retries: 0, hedged: false };
   #written = 0;
-  /** Keys of this import, and later all keys of the bucket. */
+  /**
+   * A Bloom filter of the keys that may have a value: those that this import has written, and, once they are listed,
+   * those of the bucket.
+   */
   readonly #known = new KeyFilter();
-  /** Whether `#known` has all keys that the bucket had before. */
+  /** Whether `#known` has all keys that the bucket had before the import. */
   #isListed = false;
 
   #batches: PutBatches<ImportEntry> | undefined;
@@ -52,11 +59,14 @@ export class MemberStore implements BulkStore {
     readonly bucket: BulkBucket,
     readonly raw: RawClient,
     readonly transport: RetryingTransport,
-    /** For keys with siblings. They are rare, and their values together need not fit into a client's frame. */
+    /**
+     * Used for keys with siblings. They are rare, and their values together may not fit into one frame of the peer
+     * protocol.
+     */
     readonly http: HttpStore,
   ) {}
 
-  /** Undefined if no member of this cluster can be reached at its peer address. */
+  /** Connects to the members' peer ports. Undefined if no member of this cluster can be reached there. */
   static async open(
     api: KvorumApi,
     bucket: BulkBucket,
@@ -66,7 +76,8 @@ export class MemberStore implements BulkStore {
     const options = { timeoutMs: CONNECT_MS, name: api.writer, ...api.http.security };
     const raw = await RawClient.connect(seeds, options).catch(() => undefined);
     if (raw === undefined) return undefined;
-    // If the URL leads through a tunnel, the members' own addresses may lead to another cluster from here.
+    // Check the cluster's id: if the URL leads through a tunnel, the members' own addresses may lead to a different
+    // cluster from here.
     if (raw.cluster === cluster) {
       return new MemberStore(
         api,
@@ -103,7 +114,11 @@ export class MemberStore implements BulkStore {
     };
   }
 
-  /** A value is only gathered if its bucket is available and its key is new, so that it replaces nothing, and if it is in memory, alone and does not expire. */
+  /**
+   * Adds an entry to a batch if that is safe, and returns whether it did. A batched write has no causal context, so the
+   * bucket must be eventually consistent and the key new. The value must also be small and in memory, and have no
+   * siblings and no expiry.
+   */
   #gather(batches: PutBatches<ImportEntry>, entry: ImportEntry, blind: boolean): boolean {
     const { value, contentType, expires } = entry;
     const key = this.#keyOf(entry);
@@ -118,7 +133,7 @@ export class MemberStore implements BulkStore {
 
   async write(entry: ImportEntry, blind: boolean): Promise<void> {
     const { name, isConsistent, existing } = this.bucket;
-    // A write of a register replaces its value without a read.
+    // In a strongly consistent bucket, a write replaces the value without a causal context, so nothing is read first.
     if (isConsistent) return this.#put(entry, undefined, existing === "keep" || undefined).catch(unlessPresent);
     const key = this.#keyOf(entry);
     if (existing !== undefined) {
@@ -145,28 +160,32 @@ export class MemberStore implements BulkStore {
       consistent: this.bucket.isConsistent,
       context,
       ifAbsent,
-      // An imported value is no edit of the one that it replaces.
+      // An imported value is not an edit of the value that it replaces, so it gets no change record for merges.
       changes: context && NO_CHANGES,
       contentType,
       ttl: expires === null ? 0 : undefined,
       expires: expires ?? undefined,
       trace: this.#counts,
-      // The client sets these fields on a copy. Fields that a copy does not have yet would cost a microsecond each.
+      // The client sets these fields on a copy of this object. They are listed here, because adding a field to the copy
+      // costs V8 about a microsecond.
       timeoutMs: undefined,
       operationId: undefined,
       attempt: undefined,
     });
   }
 
-  /** The next page is requested while the caller handles the last one. */
+  /**
+   * Lists the bucket's keys with their values. The next page is prefetched while the caller handles the current one.
+   */
   async *list(prefix: string | undefined): AsyncGenerator<readonly ListedKey[]> {
     if (this.bucket.isOrdered) return yield* this.#items(prefix);
     let page: ValuePage | undefined = await this.transport.reading(() => this.#page(prefix, undefined));
     while (page !== undefined) {
       const next: Promise<ValuePage> | undefined = this.#pageAfter(page, prefix);
-      // If the caller ends the list, this page is not awaited.
+      // Prevent an unhandled rejection: if the caller stops early, the prefetched page is never awaited.
       next?.catch(() => {});
-      // Requests are sent at the end of a turn of the event loop. Without a pause, that would be after the caller has handled this page.
+      // The client sends its requests at the end of a turn of the event loop. Without this pause, the prefetch would
+      // leave only after the caller has handled this page.
       await nextTurn();
       yield page.entries().map(({ key, value }) => ({ key, only: value && storedValue(value) }));
       page = await next;
@@ -185,7 +204,10 @@ export class MemberStore implements BulkStore {
     } while (cursor !== undefined);
   }
 
-  /** With the same hash as in a list of the bucket. */
+  /**
+   * The key as the client takes it. In an ordered bucket, a missing sort key becomes the empty one, so that the key has
+   * the same hash as in the bucket's listing.
+   */
   #keyOf({ key, sort }: ItemKey): Key {
     return sort === undefined && !this.bucket.isOrdered ? key : { key, sort: sort ?? "" };
   }
@@ -222,7 +244,10 @@ export class MemberStore implements BulkStore {
     return context;
   }
 
-  /** Runs beside the first writes. Until it has ended, and if it fails, every key is read. */
+  /**
+   * Adds the bucket's existing keys to `#known`, concurrently with the writes. Until that has finished, and if it
+   * fails, every key is read before it is written.
+   */
   async #list(): Promise<void> {
     let keys = 0;
     try {
@@ -232,7 +257,7 @@ export class MemberStore implements BulkStore {
       }
       this.#isListed = true;
     } catch {
-      // The import itself tells what is wrong with the cluster.
+      // The listing is only an optimization. If the cluster has a problem, the writes will report it.
     }
   }
 }

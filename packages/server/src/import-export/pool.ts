@@ -53,12 +53,15 @@ interface Task {
   end: Promise<void> | undefined;
 }
 
-/** Finished tasks are forgotten when this many later keys have been added. */
+/**
+ * The size of one generation of {@link LastTasks}. A finished task is forgotten after one or two generations of later
+ * keys.
+ */
 const TASKS_KEPT = 4_096;
 
 /**
- * Finds the last task of a key. It has two generations, because V8 keeps the objects of a `Map` in memory for long if
- * its entries are added and deleted one by one.
+ * Remembers the latest task of each key. It drops a whole generation of entries at a time, because V8 keeps the values
+ * of a `Map` in memory for long if entries are added and deleted one by one.
  */
 class LastTasks {
   #young = new Map<string, Task>();

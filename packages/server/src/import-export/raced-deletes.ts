@@ -1,4 +1,7 @@
-/** A conflict between a delete and an edit. Exports and restores carry only values, so they name the keys that lose one. */
+/**
+ * Finds the keys at which a delete is in conflict with an edit. Exports and restores copy only values, so the copy
+ * loses that delete, and the command warns about those keys.
+ */
 import type { ConflictView } from "@kvorum/core";
 import type { KvorumApi } from "../rest-client/api.js";
 import type { Terminal } from "../terminal/io.js";
@@ -9,7 +12,7 @@ import { shownItem } from "./entry.js";
 const PAGE_KEYS = 1_000;
 const KEYS_SHOWN = 20;
 
-/** The keys of a bucket where a delete is concurrent with a value, if `isCopied` accepts them. */
+/** Lists the keys of a bucket at which a delete is concurrent with a value, as far as `isCopied` accepts them. */
 export async function racedDeletesIn(
   api: KvorumApi,
   bucket: string,
@@ -25,7 +28,7 @@ export async function racedDeletesIn(
   return raced;
 }
 
-/** `copy`: what has the values, such as "the export". */
+/** Prints the warning about those keys. `copy` names what holds the copied values, such as "The export". */
 export function tellRacedDeletes(terminal: Pick<Terminal, "say">, raced: readonly ConflictView[], copy: string): void {
   if (raced.length === 0) return;
   const names = raced.slice(0, KEYS_SHOWN).map((each) => keyLine(shownItem(readableName(each))));

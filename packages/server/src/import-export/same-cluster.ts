@@ -1,10 +1,17 @@
-/** An import or export belongs to one cluster. HTTP alone does not notice that another one now answers at its URL. */
+/**
+ * Detects that a different cluster, such as a restored one, has taken over the URL during an import or export. HTTP
+ * requests alone would not notice that.
+ */
 import type { KvorumApi } from "../rest-client/api.js";
 import { CliError, failedError } from "../terminal/exit.js";
 
 const NAME = "cluster-changed";
 
-/** Does nothing if `cluster` is unknown, or if the node does not answer. @throws CliError if it is of another cluster */
+/**
+ * Compares the id of the cluster at the URL with `cluster`. Does nothing if `cluster` is unknown, or if the node does
+ * not respond.
+ * @throws CliError if the node now belongs to a different cluster
+ */
 export async function refuseOtherCluster(api: KvorumApi, cluster: string | undefined): Promise<void> {
   const now = cluster && (await api.cluster().catch(() => undefined))?.cluster;
   if (now === undefined || now === cluster) return;

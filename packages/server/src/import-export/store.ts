@@ -1,60 +1,76 @@
-/** Where `import` stores keys and `export` reads them: the members themselves (member-store.ts), or one node over HTTP (http-store.ts). */
+/**
+ * The interface through which `import` stores keys and `export` reads them. It is implemented over the members' peer
+ * ports (member-store.ts), and over one node's HTTP API (http-store.ts).
+ */
 import type { ItemKey } from "@kvorum/client";
 import type { ExportedVersion } from "../values/exported-versions.js";
 import type { ImportEntry } from "./entry.js";
 
-/** An import may make its bucket consistent or ordered, so a store must look at each write. */
+/**
+ * The bucket that a store works on. The settings in an import's input may make it strongly consistent or ordered, so a
+ * store must read these fields again for each write.
+ */
 export interface BulkBucket {
   readonly name: string;
   readonly isConsistent: boolean;
   readonly isOrdered: boolean;
   /**
-   * For a restore beside running clients: whether a write replaces a key's value, or leaves the key alone. Each key is then read first,
-   * also a deleted one. So the write follows the key's tombstone, and merges with those of clients that read the key earlier.
+   * For a restore while clients are running: whether a write replaces a key's existing value, or keeps it. With either,
+   * each key is read first, even a deleted one. So the write's causal context covers the key's tombstone, and the write
+   * merges with those of clients that read the key earlier.
    */
   readonly existing?: "replace" | "keep" | undefined;
-  /** Set by a restore into a bucket that checks its values. A backup may have some that it would refuse from a client. */
+  /**
+   * Set by a restore into a bucket that validates its values by a schema or merge rules, to skip that validation. A
+   * backup may hold values that the bucket would refuse from a client.
+   */
   readonly skipsChecks?: true | undefined;
 }
 
 export interface Gathering {
-  /** Takes a value, or returns false if it must be written alone. */
+  /** Adds an entry to a batch. Returns false if the entry cannot be batched, and the caller must write it singly. */
   take(entry: ImportEntry, blind: boolean): boolean;
-  /** Waits until further values may be taken. */
+  /** Applies backpressure: resolves when there is room for further entries. */
   settled(): Promise<void>;
-  /** Waits until all values have ended. */
+  /** Resolves when every batched entry has been stored or has failed. */
   end(): Promise<void>;
 }
 
-/** What an export writes of a version. */
+/** One version of a key, in the form that an export writes. */
 export type StoredValue = ExportedVersion;
 
-/** `only`: the key's only value; undefined if the key must be read to know. */
+/**
+ * A key in a listing. `only` is its value if it has exactly one and the listing has included it. Otherwise the key must
+ * be read.
+ */
 export interface ListedKey extends ItemKey {
   readonly only: StoredValue | undefined;
 }
 
 export interface BulkStore {
-  /** How many keys to write or read at the same time, if the user does not say. */
+  /** The default concurrency: how many keys to write or read at the same time. */
   readonly width: number;
-  /** Attempts after the first, for all writes together. */
+  /** The number of retries so far, over all requests. */
   readonly retries: number;
-  /** Keys whose siblings were read or stored without a history, although they may have had one. */
+  /** The keys whose siblings were stored without their change records, although the input had them. */
   readonly withoutHistory: readonly ItemKey[];
   /**
-   * Gathers small new values, to write many at once. Undefined if this store writes each key alone. `onEnd` is called once for each value; `error`: why it
-   * was not stored.
+   * Starts batching small new values, to write many in one request. Undefined if this store writes each key singly.
+   * `onEnd` is called once for each batched entry, with the error if it was not stored.
    */
   gather(onEnd: (entry: ImportEntry, error: unknown) => void): Gathering | undefined;
-  /** Stores one key, with all of its versions or none. `blind`: existing values remain as siblings; else it replaces those that a quorum has. */
+  /**
+   * Stores one key, with all of its versions or none. The write replaces the versions that a quorum read finds. With
+   * `blind` it skips that read, and existing values remain as siblings.
+   */
   write(entry: ImportEntry, blind: boolean): Promise<void>;
-  /** Deletes the versions that a quorum has now. */
+  /** Deletes the versions of a key that a quorum read finds now. */
   delete(key: ItemKey): Promise<void>;
-  /** All keys with this prefix, or all their items, page by page. */
+  /** Lists all keys with this prefix, or in an ordered bucket all their items, page by page. */
   list(prefix: string | undefined): AsyncIterable<readonly ListedKey[]>;
-  /** All siblings of a key, the oldest first. */
+  /** Reads all siblings of a key, the oldest first. With `withHistory`, they include their change records. */
   read(key: ItemKey, withHistory: boolean): Promise<readonly StoredValue[]>;
-  /** The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if it leaves a question. */
+  /** The merge of a key's siblings by the bucket's rules, without an expiry. Undefined if the siblings conflict. */
   merged(key: ItemKey): Promise<StoredValue | undefined>;
   close(): Promise<void>;
 }

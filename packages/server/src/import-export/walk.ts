@@ -1,6 +1,6 @@
 /**
- * `import --dir`: each regular file below a folder is one entry. Its key is the file's path, with `/` between the
- * parts. Symbolic links are not followed.
+ * `import --dir`: makes one entry of each regular file below a directory. Its key is the file's relative path, with `/`
+ * between the parts. Symbolic links are not followed.
  */
 import { isUtf8 } from "node:buffer";
 import { constants, type Dirent } from "node:fs";
@@ -11,14 +11,17 @@ import type { LazyBody } from "../rest-client/messages.js";
 import { contentTypeOf } from "./content-types.js";
 import type { ImportEntry, Rejected, SourceItem } from "./entry.js";
 
-/** Larger files are not read before the server has agreed to receive them. */
+/**
+ * A file up to this size is read into memory. A larger one is streamed, and only after the server has agreed to receive
+ * it.
+ */
 const READ_WHOLE_BYTES_MAX = 1024 * 1024;
 
 const SLASH = Buffer.from("/");
 
 /**
- * Files in the byte order of their names. Names are handled as bytes until they have proved to be UTF-8: as a
- * JavaScript string, another name would lead to no file or to a different one.
+ * Yields the files in the byte order of their names. Names are handled as bytes until they are known to be UTF-8,
+ * because any other name would be altered by a JavaScript string, and then lead to no file or to a different one.
  */
 export async function* walk(root: string): AsyncGenerator<SourceItem> {
   yield* walkFolder(Buffer.from(root), Buffer.alloc(0));
@@ -30,7 +33,7 @@ async function* walkFolder(root: Buffer, below: Buffer): AsyncGenerator<SourceIt
   try {
     names = await readdir(folder, { withFileTypes: true, encoding: "buffer" });
   } catch (error) {
-    // If the given folder itself cannot be read, the import fails. A folder below it is reported like a file that
+    // If the given directory itself cannot be read, the import fails. A subdirectory is only reported, like a file that
     // cannot be read.
     if (below.length === 0) throw error;
     yield rejected(below, messageOf(error), "failed");
@@ -64,7 +67,10 @@ function fileEntry(file: Buffer, key: string, bytes: number): ImportEntry {
   };
 }
 
-/** The file may have been replaced by a link since its folder was read. With O_NOFOLLOW, opening it fails then. */
+/**
+ * The flags for opening a file. With O_NOFOLLOW, the open fails if the file was replaced by a symbolic link after its
+ * directory was listed.
+ */
 const READ_NO_LINK = constants.O_RDONLY | constants.O_NOFOLLOW;
 
 async function readWhole(file: Buffer): Promise<Uint8Array> {

@@ -6,17 +6,17 @@ import { refuseOtherCluster } from "./same-cluster.js";
 import type { BulkBucket, BulkStore } from "./store.js";
 
 /**
- * Runs `work` with the store of a bucket, and closes it. The members' peer ports cost a fraction of HTTP. They are used
- * if they can be reached from here, which a proxy or a container may prevent.
+ * Runs `work` with a store for the bucket, and then closes the store. It prefers the members' peer ports, which cost a
+ * fraction of HTTP's CPU time, and falls back to HTTP if a proxy or a container network makes them unreachable.
  */
 export async function withStore<T>(
   api: KvorumApi,
   bucket: BulkBucket,
   work: (store: BulkStore) => Promise<T>,
 ): Promise<T> {
-  // Undefined if the token may not see the members.
+  // `view` is undefined if the token may not see the members.
   const view = await api.cluster().catch(() => undefined);
-  // Only HTTP can pass the checks by.
+  // Only the HTTP API can skip the validation of values, so `skipsChecks` rules out the peer ports.
   const store =
     (view && !bucket.skipsChecks ? await MemberStore.open(api, bucket, view) : undefined) ??
     new HttpStore(api, bucket, view?.cluster);
@@ -24,7 +24,8 @@ export async function withStore<T>(
     return await work(store);
   } finally {
     await store.close();
-    // This replaces the result and other errors: what the earlier cluster has acknowledged may be gone.
+    // If the cluster was replaced, this error overrides the result and any other error: what the earlier cluster has
+    // acknowledged may be gone.
     await refuseOtherCluster(api, view?.cluster);
   }
 }

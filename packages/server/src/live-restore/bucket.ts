@@ -1,4 +1,4 @@
-/** A bucket in a restore. Its keys are written as `import` writes them. */
+/** A bucket as the source or target of a live restore. Its keys are written by the same code that `import` uses. */
 import { isDeepStrictEqual } from "node:util";
 import { defaultBucketSettings } from "@kvorum/core";
 import type { ExportedVersion } from "../values/exported-versions.js";
@@ -12,7 +12,7 @@ import { failedError } from "../terminal/exit.js";
 import { persistently } from "./collection.js";
 import type { Collection, Described, Settings, Stored, WriteOptions } from "./collection.js";
 
-/** The settings that only an empty bucket can gain and that no bucket can lose, with their defaults. */
+/** The defaults of the two settings that can be changed only while a bucket is empty, and never changed back. */
 const PLAIN: Settings = { consistency: "available", ordered: false };
 
 export class Bucket implements Collection {
@@ -24,7 +24,10 @@ export class Bucket implements Collection {
     readonly name: string,
   ) {}
 
-  /** It names no setting but `n`, which belongs to the cluster. So a new setting is restored without a change here. */
+  /**
+   * Reads the bucket's settings, except for `n`, which belongs to the cluster. It names no other setting, so a new one
+   * is restored without a change here.
+   */
   async describe(): Promise<Described> {
     const { n: _, ...config } = await persistently(() => this.api.bucket(this.name));
     const settings = { ...PLAIN, ...defaultBucketSettings, ...config };
@@ -43,7 +46,7 @@ export class Bucket implements Collection {
     return persistently(() => this.api.deleteBucket(this.name));
   }
 
-  /** Changes only what differs, so that a restore of keys alone needs no right to configure. */
+  /** Sends only the settings that differ, so that a restore of keys alone needs no permission to configure. */
   async prepare(wanted: Settings): Promise<Described> {
     const { settings: now } = await this.describe();
     const names = Object.keys({ ...now, ...wanted }).filter((name) => !isDeepStrictEqual(now[name], wanted[name]));
@@ -60,7 +63,8 @@ export class Bucket implements Collection {
     let latest: ImportSummary | undefined;
     const source = async function* (): AsyncGenerator<readonly SourceItem[]> {
       for await (const page of pages) {
-        // Each write has been retried already, and the others would probably fail for the same reason.
+        // Stop at the first failed write. It was retried already, and the remaining writes would probably fail for the
+        // same reason.
         if (latest?.failed[0] !== undefined) return;
         yield page.map((stored) => ({ entry: entryOf(stored, to), progress: 1 }));
       }

@@ -1,4 +1,7 @@
-/** What a restore needs of a bucket or a table, in the backup's cluster or in the live one. */
+/**
+ * The interface that a live restore needs of a bucket or a table (a *collection*), both in the backup's cluster and in
+ * the live one.
+ */
 import type { ItemKey } from "@kvorum/client";
 import type { KeyPage } from "@kvorum/core";
 import type { ExportedVersion } from "../values/exported-versions.js";
@@ -11,7 +14,7 @@ import type { ListedItem } from "../rest-client/envelope.js";
 export type Settings = Readonly<Record<string, unknown>>;
 
 export interface Described {
-  /** The bucket that has its keys. */
+  /** The name of the bucket that stores the collection's keys. For a table, that is an internal bucket. */
   readonly bucket: string;
   readonly isConsistent: boolean;
   /** A bucket's settings, or a table's definition. */
@@ -25,8 +28,8 @@ export interface Stored extends ItemKey {
 
 export interface WriteOptions {
   /**
-   * What happens to a value that the target has. `unexpected`: the target is new and no client knows its name, so keys
-   * need not be read before they are written.
+   * What to do with a value that the target already has: replace it or keep it. `unexpected` says that the target is
+   * new and no client knows its name, so keys need not be read before they are written.
    */
   readonly existing: "replace" | "keep" | "unexpected";
   readonly onWritten: (count: number) => void;
@@ -37,18 +40,21 @@ export interface Collection {
   readonly name: string;
   readonly noun: "bucket" | "table";
   readonly unit: "key" | "item";
-  /** Undefined if there is no such table. A bucket that was never used has the default settings. */
+  /**
+   * Reads the collection's settings. Undefined for a table that does not exist; a bucket that was never used has the
+   * default settings.
+   */
   describe(): Promise<Described | undefined>;
-  /** The settings that it can get only by being deleted and created again. */
+  /** The names of the `wanted` settings that the collection can get only by being deleted and created again. */
   fixedAgainst(wanted: Settings, now: Settings, hasKeys: boolean): readonly string[];
   hasExpired(version: ExportedVersion, settings: Settings, nowMs: number): boolean;
   drop(): Promise<void>;
-  /** Creates it if need be, and gives it the settings under which its keys are restored. */
+  /** Creates the collection if necessary, and gives it the settings under which its keys are restored. */
   prepare(wanted: Settings): Promise<Described>;
-  /** Returns the keys that were refused. It may stop at the first one. */
+  /** Writes the keys, and returns those that were refused. It may stop after the first refusal. */
   write(keys: AsyncIterable<readonly Stored[]>, to: Described, options: WriteOptions): Promise<readonly Rejected[]>;
   delete(keys: AsyncIterable<readonly Stored[]>, from: Described): Promise<void>;
-  /** Applies what `prepare` has left for the end. */
+  /** Applies the settings that must wait until all keys are written, such as a table's stream. */
   finish(wanted: Settings, say: (line: string) => void): Promise<void>;
 }
 
@@ -60,19 +66,23 @@ export function persistently<T>(work: () => Promise<T>): Promise<T> {
   return persisting(work, () => {});
 }
 
-/** All keys that have a value, page by page. `r` applies unless the keys are consistent. */
+/**
+ * Yields all keys that have a value, with their versions, page by page. The read quorum `r` is ignored in a strongly
+ * consistent bucket.
+ */
 export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all"): AsyncGenerator<readonly Stored[]> {
   const query = { limit: PAGE_KEYS, timeout: PAGE_TIMEOUT_MS, r: of.isConsistent ? undefined : r };
   const ask = (cursor?: string): ReturnType<KvorumApi["entries"]> => {
     const page = persistently(() => api.entries(of.bucket, { ...query, cursor }));
-    // If the caller stops, this page is never awaited.
+    // Prevent an unhandled rejection: if the caller stops early, the prefetched page is never awaited.
     page.catch(() => {});
     return page;
   };
   for (let next: ReturnType<typeof ask> | undefined = ask(); next !== undefined;) {
     const { entries, cursor }: Awaited<ReturnType<typeof ask>> = await next;
     next = cursor === null ? undefined : ask(cursor);
-    // In an available table, an item whose newest version is a delete has values, but clients don't see them.
+    // Skip the items that clients see as deleted. In an eventually consistent table, an item whose newest version is a
+    // delete still has values, but `merged` is null.
     const live = entries.filter(({ merged, siblings }) => merged !== null && siblings.length > 0);
     const histories = new Map<ListedItem, readonly ExportedVersion[] | undefined>();
     const withSiblings = live.filter(({ siblings }) => siblings.length > 1);
@@ -86,7 +96,7 @@ export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all
 export async function hasKeys(api: KvorumApi, { bucket }: Described): Promise<boolean> {
   const ask = (cursor?: string): Promise<KeyPage> => persistently(() => api.keys(bucket, { limit: 1, cursor }));
   let page = await ask();
-  // An empty page proves nothing unless it is the last.
+  // A page may be empty although later pages have keys, so continue to the last one.
   while (page.keys.length === 0 && page.cursor !== null) page = await ask(page.cursor);
   return page.keys.length > 0;
 }

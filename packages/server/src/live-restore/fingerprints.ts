@@ -1,16 +1,22 @@
 /**
- * A hash of each key of a backup and of its values. Two buckets list their keys in different orders, so a comparison must
- * remember one of them. This table needs 32 to 64 bytes for each key, and a Map could hold only 16 million.
+ * A hash table with a fingerprint of each key in a backup and of its values. Two buckets list their keys in different
+ * orders, so a comparison must hold one of them in memory. This table needs 32 to 64 bytes for each key, whereas a
+ * `Map` could hold only 16 million keys.
  */
 import { createHash } from "node:crypto";
 import type { ItemKey } from "@kvorum/client";
 import type { ExportedVersion } from "../values/exported-versions.js";
 
-/** How a key of the backup stands in the target. */
+/**
+ * The result of comparing a key of the backup with the target: the target lacks it, has other values, or has the same.
+ */
 export const standings = { missing: 1, different: 2, equal: 3 } as const;
 export type Standing = (typeof standings)[keyof typeof standings];
 
-/** A slot has three words of the key's hash, two of the values' hash, and the standing, which is 0 in a free slot. */
+/**
+ * The layout of a slot, in 32-bit words: three for the key's hash, two for the values' hash, and one for the
+ * {@link standings}, which is 0 in a free slot.
+ */
 const KEY_WORDS = 3;
 const VALUES = 3;
 const STANDING = 5;
@@ -21,7 +27,7 @@ export class Fingerprints {
   size = 0;
   #slots = new Uint32Array(1_024 * WORDS);
 
-  /** Adds a key of the backup, as missing in the target. */
+  /** Adds a key of the backup. It counts as missing in the target until `compare` finds it there. */
   add(key: ItemKey, versions: readonly ExportedVersion[]): void {
     if ((this.size + 1) * WORDS > LOAD_MAX * this.#slots.length) this.#grow();
     const hash = keyHash(key);
@@ -30,7 +36,10 @@ export class Fingerprints {
     this.#slots.set([...hash, ...valuesHash(versions), standings.missing], at);
   }
 
-  /** Notes what the target has under this key. Undefined if the backup lacks the key. */
+  /**
+   * Compares the target's versions of a key with the backup's, and records the result. Undefined if the backup lacks
+   * the key.
+   */
   compare(key: ItemKey, versions: readonly ExportedVersion[]): Standing | undefined {
     const slots = this.#slots;
     const at = this.#find(keyHash(key));
@@ -43,13 +52,13 @@ export class Fingerprints {
     return (this.#slots[this.#find(keyHash(key)) + STANDING] as Standing | 0) || undefined;
   }
 
-  /** Forgets the last comparison. */
+  /** Marks all keys as missing again, before a new comparison with the target. */
   reset(): void {
     const slots = this.#slots;
     for (let at = STANDING; at < slots.length; at += WORDS) if (slots[at] !== 0) slots[at] = standings.missing;
   }
 
-  /** The slot of this hash, or the free one where it belongs. */
+  /** The offset of the slot with this hash, or of the free slot where it belongs (linear probing). */
   #find(hash: ArrayLike<number>): number {
     const slots = this.#slots;
     for (let at = ((hash[0] as number) % (slots.length / WORDS)) * WORDS; ; at = (at + WORDS) % slots.length) {
@@ -72,7 +81,9 @@ function keyHash({ key, sort = "" }: ItemKey): number[] {
   return wordsOf([key, sort], KEY_WORDS);
 }
 
-/** Timestamps, writers and histories are left out, because a restored value has new ones. */
+/**
+ * Hashes a key's values. Timestamps, writers and change records are left out, because a restored value gets new ones.
+ */
 function valuesHash(versions: readonly ExportedVersion[]): number[] {
   const parts = versions.map(({ value, encoding, contentType, expires }) => [value, encoding, contentType, expires]);
   return wordsOf(parts, STANDING - VALUES);

@@ -1,4 +1,4 @@
-/** What a restore into a running cluster tells the operator. */
+/** The messages that a restore into a running cluster prints for the operator. */
 import { isDeepStrictEqual } from "node:util";
 import { plural, printable } from "../terminal/output.js";
 import type { Collection } from "./collection.js";
@@ -6,12 +6,15 @@ import { sizeOf, type Counts, type Plan, type SettingChange } from "./sync.js";
 
 const VALUE_CHARS_MAX = 100;
 
-/** `the bucket carts`. */
+/** Names a bucket or table in a message, such as `the bucket carts`. */
 export function titleOf({ noun, name }: Pick<Collection, "noun" | "name">): string {
   return `the ${noun} ${printable(name)}`;
 }
 
-/** `2027-01-02T14:00:00.000Z (10 minutes ago)`, so that the operator sees whether the backup is from before the accident. */
+/**
+ * Formats a backup's time with its age, such as `2027-01-02T14:00:00.000Z (10 minutes ago)`, so that the operator sees
+ * whether the backup is from before the accident.
+ */
 export function timeText(atMs: number, nowMs = Date.now()): string {
   const seconds = Math.max(0, Math.round((nowMs - atMs) / 1_000));
   const units = [
@@ -27,7 +30,7 @@ export function changesNothing({ added, overwritten, deleted, settings }: Plan):
   return added + overwritten + deleted + settings.length === 0;
 }
 
-/** One line for each kind of change. */
+/** Describes a restore's plan, with one line for each kind of change. */
 export function planLines(target: Collection, plan: Plan, replaces: boolean): string[] {
   const { noun, unit } = target;
   const count = (number: number, text: string, what: string = unit): string[] =>
@@ -47,7 +50,10 @@ export function planLines(target: Collection, plan: Plan, replaces: boolean): st
   ];
 }
 
-/** Each rule and index gets its own line, because a long value is cut short, which could hide the difference. */
+/**
+ * Splits a change of the merge rules or indexes into one change for each rule or index. A long value is shortened for
+ * display, which could otherwise hide the difference.
+ */
 function changedParts(change: SettingChange): readonly SettingChange[] {
   const { name } = change;
   if (name !== "merge" && name !== "indexes") return [change];
@@ -67,7 +73,10 @@ function settingText({ name, now, backup }: SettingChange): string {
   return `${name}: ${valueText(now)} → ${valueText(backup)}`;
 }
 
-/** Indexes are shown by their names, and keys by their attributes. */
+/**
+ * Formats a setting's value. A table's indexes are shown by their names, and its key schema by the attributes' names
+ * and types.
+ */
 function valueText(value: unknown): string {
   const names = Array.isArray(value) ? value.map((each: { name?: unknown }) => each.name) : [undefined];
   const { hash, range } = (value ?? {}) as { hash?: unknown; range?: unknown };

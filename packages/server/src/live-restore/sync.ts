@@ -1,4 +1,7 @@
-/** Compares a bucket or table with its copy in a backup, and writes what differs (I971). */
+/**
+ * The engine of a live restore: compares a bucket or table (the target) with its copy in a backup (the source), and
+ * writes what differs (I971).
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { ConflictView } from "@kvorum/core";
 import type { Rejected } from "../import-export/entry.js";
@@ -11,31 +14,33 @@ import type { Collection, Described, Stored, WriteOptions } from "./collection.j
 import { Fingerprints, standings } from "./fingerprints.js";
 
 export interface Counts {
-  /** Keys that only the backup has. */
+  /** The number of keys that only the backup has. */
   added: number;
-  /** Keys that have other values than in the backup. */
+  /** The number of keys whose values in the target differ from those in the backup. */
   overwritten: number;
-  /** Keys that only the target has. */
+  /** The number of keys that only the target has. */
   deleted: number;
   unchanged: number;
 }
 
 export interface SettingChange {
   readonly name: string;
-  /** Null if it is not set. */
+  /** The setting's current value in the target. Null if it is not set. */
   readonly now: unknown;
   readonly backup: unknown;
 }
 
 export interface Plan extends Counts {
-  /** The backup's values that have expired since. They are not restored. */
+  /** The number of values in the backup that have expired since it was taken. They are not restored. */
   readonly expired: number;
   /** The keys to write whose value is in conflict with a delete in the backup. They are restored without the delete. */
   readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
-  /** The settings for which the target must be deleted and created again. */
+  /**
+   * The names of the settings that differ, and that can be changed only by deleting the target and creating it again.
+   */
   readonly fixed: readonly string[];
-  /** Undefined for a table that does not exist. */
+  /** The target's settings when the plan was made. Undefined for a table that does not exist. */
   readonly target: Described | undefined;
 }
 
@@ -51,11 +56,17 @@ export class Sync {
     readonly source: Collection,
     readonly original: Described,
     readonly target: Collection,
-    /** Otherwise the keys that the target has stay as they are. */
+    /**
+     * Whether the restore overwrites and deletes the target's keys (`--replace`). Otherwise it only adds the missing
+     * ones.
+     */
     readonly replaces: boolean,
   ) {}
 
-  /** Changes nothing. It reads all of the source, so a backup that can't be read fails here. */
+  /**
+   * Works out what the restore would change, without changing anything. It reads all of the source, so an unreadable
+   * backup fails here.
+   */
   async plan(): Promise<Plan> {
     const expired = await this.#readSource();
     const target = await this.target.describe();
@@ -83,14 +94,18 @@ export class Sync {
     return { ...this.#noCounts(), deleted, expired, raced, settings, fixed, target };
   }
 
-  /** `isStale`: the plan has waited for the user, while clients may have written. */
+  /**
+   * Carries out the plan. `isStale` says that the plan has waited for the user's confirmation, during which clients may
+   * have written.
+   */
   async apply(plan: Plan, existing: WriteOptions["existing"], isStale: boolean): Promise<Applied> {
     const { target } = this;
     if (plan.fixed.length > 0) await target.drop();
     const to = await target.prepare(this.original.settings);
     const { added, overwritten, deleted, unchanged } = plan;
     let counts: Counts = { added, overwritten, deleted, unchanged };
-    // The plan does not remember the keys to delete. And with other settings, keys may show siblings that were hidden.
+    // Compare again if the plan may be outdated, if keys must be deleted, which the plan only counts, or if the
+    // settings have changed, which can reveal siblings that were hidden.
     if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
       counts = this.#noCounts();
       const what = `${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`;
@@ -128,7 +143,7 @@ export class Sync {
     return undefined;
   }
 
-  /** Returns how many values have expired. */
+  /** Reads the whole backup into `#fingerprints`. Returns how many of its values have expired. */
   async #readSource(): Promise<number> {
     let expired = 0;
     await this.#step("reading the backup", 0, async (advance) => {
@@ -159,7 +174,10 @@ export class Sync {
     }
   }
 
-  /** The keys to write. `lapsed` gets those that have expired since the plan, and have another value in the target. */
+  /**
+   * Yields the backup's keys that must be written. It collects in `lapsed` the keys that have expired since the plan
+   * and have another value in the target, which the caller then deletes.
+   */
   async *#due(lapsed: Stored[]): AsyncGenerator<readonly Stored[]> {
     for await (const page of this.#sourcePages()) {
       yield page.flatMap((stored) => {
@@ -172,7 +190,10 @@ export class Sync {
     }
   }
 
-  /** All replicas are read, because a write with `w=1` may be on only one. So each run also finds the same values. */
+  /**
+   * Reads the backup from all replicas, because a write with `w=1` may be on only one. That also makes every pass find
+   * the same values.
+   */
   #sourcePages(): AsyncGenerator<readonly Stored[]> {
     return pagesOf(this.source.api, this.original, "all");
   }
@@ -189,7 +210,8 @@ export class Sync {
   async #step<T>(what: string, total: number, work: (advance: (by: number) => void) => Promise<T>): Promise<T> {
     const { unit } = this.target;
     const digits = (count: number): string => count.toLocaleString("en-US");
-    // A log has no bar, and a short step would otherwise leave no line in it.
+    // Without a terminal there is no progress bar, and a short step would leave no line in the log. So print the step's
+    // name.
     if (this.terminal.io.stderr.isTTY !== true) this.terminal.say(what);
     const progress = new Progress(this.terminal.io.stderr, total, (done) =>
       total === 0 ? `${what}: ${plural(done, unit)}` : `${what}: ${digits(done)} of ${digits(total)}`,

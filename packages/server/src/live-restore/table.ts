@@ -1,4 +1,7 @@
-/** A table in a restore. It is read as the bucket of its items, and written through the routes for tables. */
+/**
+ * A DynamoDB table as the source or target of a live restore. It is read as the bucket that stores its items, and
+ * written through the REST routes for tables.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { hasExpired } from "../dynamodb/model/items/expiry.js";
@@ -19,12 +22,12 @@ import type { Collection, Described, Settings, Stored, WriteOptions } from "./co
 interface Standing {
   readonly bucket: string;
   readonly definition: TableDefinition;
-  /** The names of the global indexes that can't be queried yet. */
+  /** The names of the global secondary indexes that are still being built, and cannot be queried yet. */
   readonly building: readonly string[];
 }
 
 const BATCHES_AT_ONCE = 3;
-/** The members go on building an index without the command, which waits only so long. */
+/** How long the command waits for indexes to be built. After that, the members continue building without it. */
 const BUILDING_MS = 60_000;
 const LOOK_MS = 200;
 
@@ -51,7 +54,10 @@ export class Table implements Collection {
     return FIXED_PARTS.filter((part) => !isDeepStrictEqual(wanted[part], now[part]));
   }
 
-  /** The expiry of an item with siblings depends on their merge, so the live cluster's TTL deletes such an item. */
+  /**
+   * Whether the table's TTL has expired an item. An item with siblings, which has a `history`, never counts as expired
+   * here: its expiry depends on their merge, so the live cluster's TTL job decides.
+   */
   hasExpired({ value, history }: ExportedVersion, settings: Settings, nowMs: number): boolean {
     const { ttlAttribute } = settings as TableDefinition;
     return ttlAttribute !== undefined && history === undefined && hasExpired(ttlAttribute, itemIn(value), nowMs);
@@ -62,8 +68,8 @@ export class Table implements Collection {
   }
 
   /**
-   * The stream stays as it is until the end. Readers of a running stream must see the restored changes, but those of a
-   * new one must not take all old items for new ones.
+   * Applies the table's definition, except for its stream, which `finish` sets. So readers of an existing stream see
+   * the restored changes, and a stream that the restore turns on does not report all old items as new.
    */
   async prepare(wanted: Settings): Promise<Described> {
     const now = await this.#standing();
@@ -116,9 +122,12 @@ export class Table implements Collection {
     return rejected;
   }
 
-  /** Changes nothing if the definition is as wanted, so that a restore of items alone needs no right to configure. */
+  /**
+   * Sets the table's definition, unless it is already as wanted, so that a restore of items alone needs no permission
+   * to configure.
+   */
   async #define(now: Standing | undefined, wanted: TableDefinition): Promise<Standing> {
-    // Parts that are undefined are missing in the node's JSON.
+    // The round trip through JSON drops undefined fields, which the node's response lacks too.
     if (now !== undefined && isDeepStrictEqual(now.definition, JSON.parse(JSON.stringify(wanted)))) return now;
     await persistently(() => this.api.submit("PUT", `${this.#path}/definition`, wanted));
     const defined = await this.#standing();

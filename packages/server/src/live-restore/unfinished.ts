@@ -1,6 +1,6 @@
 /**
- * A note in the live cluster that a restore has begun and not ended (I972). With it, a repeated command goes on although
- * the target has keys by now, and takes the same backup although newer ones have been stored.
+ * A marker in the live cluster's system bucket that a restore has begun and not finished (I972). With it, a repeated
+ * command continues although the target has keys by now, and uses the same backup although newer ones have been taken.
  */
 import { SYSTEM_BUCKET } from "@kvorum/core/checks";
 import { z } from "zod";
@@ -13,13 +13,16 @@ const note = z.object({
   /** The backup's name and cluster. */
   backup: z.string(),
   cluster: z.string(),
-  /** Whether it had `--replace`. Only a restore that began with an empty target may go on without. */
+  /**
+   * Whether the interrupted restore had `--replace`. Only one without it, which began with an empty target, may be
+   * continued without `--replace`.
+   */
   replaces: z.boolean(),
 });
 
 export type Unfinished = z.infer<typeof note>;
 
-/** A restore that was given up must not decide about one that is begun days later. */
+/** The marker expires, so that an abandoned restore does not influence one that is begun days later. */
 const TTL = "24h";
 
 export async function readUnfinished(target: Collection): Promise<Unfinished | undefined> {
@@ -28,7 +31,7 @@ export async function readUnfinished(target: Collection): Promise<Unfinished | u
   return text === undefined ? undefined : note.safeParse(JSON.parse(text)).data;
 }
 
-/** Returns false if the token may not store the note. */
+/** Stores the marker. Returns false if the token lacks the permission. */
 export async function noteUnfinished(target: Collection, unfinished: Unfinished): Promise<boolean> {
   const options = { context: "current", contentType: "application/json", ttl: TTL };
   const body = Buffer.from(JSON.stringify(unfinished));
@@ -43,7 +46,10 @@ function keyOf({ noun, name }: Collection): string {
   return `restore/${noun}/${name}`;
 }
 
-/** Only an administrator may use the cluster's own bucket. Other tokens restore without the note. */
+/**
+ * Runs `work`, and returns undefined if it is forbidden. Only an administrator may use the system bucket, so other
+ * tokens restore without the marker.
+ */
 async function ifAllowed<T>(work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await persistently(work);

@@ -1,6 +1,6 @@
 /**
- * The HTTP API as functions for the commands. Names are checked before anything is sent, and an error answer is thrown
- * as a {@link CliError}.
+ * The HTTP API as functions for the commands. Names are validated before anything is sent, and an error response is
+ * thrown as a {@link CliError}.
  */
 import type { Key } from "@kvorum/client";
 import type { Readable } from "node:stream";
@@ -44,7 +44,7 @@ import {
 } from "./request-options.js";
 import { contextHeader, storedOf, expect, problemOf, jsonOf, type Stored } from "./replies.js";
 
-/** What a transaction answers for one operation. */
+/** The result of one operation in a transaction. */
 export interface TransactionResult {
   readonly etag?: string;
   readonly value?: string;
@@ -64,7 +64,7 @@ export class KvorumApi {
     return expect(await this.#timed({ method: "GET", path }, options), 200, 300);
   }
 
-  /** All siblings of the key; none if the key has no value. */
+  /** Reads a key as an envelope, which lists all its siblings. The list is empty if the key has no value. */
   async envelope(
     bucket: string,
     key: Key,
@@ -77,18 +77,18 @@ export class KvorumApi {
   }
 
   /**
-   * The causal context of a quorum read, for a write that shall replace all siblings. Undefined in a strongly
+   * The causal context of a quorum read, for a write that is to replace all siblings. Undefined in a strongly
    * consistent bucket.
    */
   async context(bucket: string, key: Key): Promise<string | undefined> {
     const path = keyPath(bucket, key);
     const head = await this.http.send({ method: "HEAD", path });
-    // The reason of a refusal is in the body, which only a GET has.
+    // Repeat a refused request as GET, because the reason is in the body, which the response to HEAD lacks.
     const reply = [400, 401, 403].includes(head.status) ? await this.http.send({ method: "GET", path }) : head;
     return expect(reply, 200, 300, 404).headers[contextHeader];
   }
 
-  /** Whether a quorum sees a value. True if it can't be asked. */
+  /** Whether a quorum read finds a value. Any status but 404 counts as true, also that of an error. */
   async exists(bucket: string, key: Key, timeoutMs?: number): Promise<boolean> {
     const path = keyPath(bucket, key, "", { timeout: timeoutMs });
     return (await this.#timed({ method: "HEAD", path }, { timeoutMs })).status !== 404;
@@ -102,7 +102,7 @@ export class KvorumApi {
     return storedOf(expect(await this.#timed({ method: "PUT", path, headers, body, offer }, options), 204));
   }
 
-  /** `body`: the JSON of a `SiblingsOrder`. */
+  /** Stores several versions of a key as siblings, in one request. `body` is the JSON of a `SiblingsOrder`. */
   async putSiblings(
     bucket: string,
     key: Key,
@@ -116,14 +116,14 @@ export class KvorumApi {
     );
   }
 
-  /** The oldest first. Undefined if the node is of a release without this route. */
+  /** Reads a key's siblings with their change records, the oldest first. Undefined if the node responds with 404. */
   async exportSiblings(bucket: string, key: Key): Promise<readonly ExportedVersion[] | undefined> {
     const path = `/v1/conflicts/${namesPath(bucket, key)}/export${query({ sort: itemOf(key).sort })}`;
     const reply = await this.http.send({ method: "GET", path });
     return reply.status === 404 ? undefined : (jsonOf(expect(reply, 200))["siblings"] as ExportedVersion[]);
   }
 
-  /** Returns the new value, too. */
+  /** Applies a patch. The result includes the key's new value. */
   async patch(bucket: string, key: Key, body: Uint8Array, options: WriteOptions): Promise<Stored & { value: Buffer }> {
     const headers = { "content-type": options.contentType ?? "", ...writeHeaders(options, this.writer) };
     const path = keyPath(bucket, key, "", writeQuery(options));
@@ -137,7 +137,7 @@ export class KvorumApi {
     return storedOf(expect(reply, 204));
   }
 
-  /** `body` is sent as it is, so that the server tells what is wrong with it. */
+  /** Runs a transaction. `body` is sent without validation, so that the server reports what is wrong with it. */
   async transact(
     body: Uint8Array,
     options: Pick<WriteOptions, "idempotencyKey" | "attempt" | "timeoutMs">,
@@ -203,12 +203,15 @@ export class KvorumApi {
     return this.json(`/v1/conflicts${query({ ...page, cursor: page.cursor ?? undefined })}`);
   }
 
-  /** How a bucket is configured. */
+  /** Reads a bucket's settings. */
   bucket(bucket: string): Promise<BucketConfig> {
     return this.json(`/v1/buckets/${bucketSegment(bucket)}`);
   }
 
-  /** False also if the bucket's settings cannot be read: a token may lack the right. */
+  /**
+   * Whether a bucket is strongly consistent. Also false if its settings cannot be read, since the token may lack that
+   * permission.
+   */
   isConsistent(bucket: string): Promise<boolean> {
     return this.bucket(bucket).then(
       ({ consistency }) => consistency === "consistent",
@@ -216,7 +219,9 @@ export class KvorumApi {
     );
   }
 
-  /** As {@link isConsistent}. */
+  /**
+   * Whether a bucket is ordered. Also false if its settings cannot be read, since the token may lack that permission.
+   */
   isOrdered(bucket: string): Promise<boolean> {
     return this.bucket(bucket).then(
       ({ ordered }) => ordered === true,
@@ -283,7 +288,7 @@ export class KvorumApi {
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 202)) as unknown as RemovalView;
   }
 
-  /** By its name or id. */
+  /** Revokes a token, given by its name or id. */
   async revokeToken(name: string): Promise<{ readonly revoked: number; readonly link?: string }> {
     const path = `/v1/tokens/${encodeURIComponent(name)}`;
     return jsonOf(expect(await this.http.send({ method: "DELETE", path }), 200)) as { revoked: number };
@@ -303,8 +308,8 @@ export class KvorumApi {
   }
 
   /**
-   * A snapshot of the node's data folder, as a stream. The bytes that are `held` are left out; without `held`, the
-   * stream has version 1.
+   * Downloads a snapshot of the node's data directory as a backup stream. The node leaves out the bytes that are
+   * `held`. With `cut`, it sends the snapshot that it took together with the other members.
    */
   async backup(held?: Held, cut?: number): Promise<Readable> {
     const body = held && Buffer.from(JSON.stringify({ ...held, cut }));
@@ -321,12 +326,15 @@ export class KvorumApi {
     return await this.submit("POST", "/v1/backup/cuts", {});
   }
 
-  /** The whole document, also with fields that the type does not list: `--json` prints them. */
+  /**
+   * Sends a GET, and returns the parsed response. That includes any fields that `T` does not list, so that `--json`
+   * prints them.
+   */
   async json<T>(path: string): Promise<T> {
     return jsonOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
   }
 
-  /** Sends a document, with the writer's name as a header. Returns the document of the answer. */
+  /** Sends a JSON document, with the writer's name in a header, and returns the parsed response. */
   async submit<T>(
     method: "POST" | "PUT" | "PATCH",
     path: string,
@@ -343,7 +351,7 @@ export class KvorumApi {
     return itemsOf(expect(await this.http.send({ method: "GET", path }), 200)) as T;
   }
 
-  /** Sends a request that may have a timeout. A node that hangs cannot enforce it, so the command does too. */
+  /** Sends a request that may have a timeout. The command enforces it too, because a node that hangs cannot. */
   #timed(request: HttpRequest, { timeoutMs }: { readonly timeoutMs?: number | undefined }): Promise<HttpReply> {
     return this.http.send(timeoutMs === undefined ? request : { ...request, silenceMs: silenceAfter(timeoutMs) });
   }

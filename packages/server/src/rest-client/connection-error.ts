@@ -1,8 +1,10 @@
-/** The error of a request that got no answer: whether it may have arrived, and what the user can do. */
+/**
+ * The error for a request that got no response. It says whether the request may have arrived, and what the user can do.
+ */
 import { datesAdvice } from "@kvorum/client/internal/tls";
 import { CliError, exitCodes, messageOf } from "../terminal/exit.js";
 
-/** No answer arrived. `effect` says whether a write may have happened: `none` if there was never a connection. */
+/** No response arrived. `effect` says whether a write may have happened: it is `none` if the request was never sent. */
 export class ConnectionError extends CliError {
   constructor(
     url: string,
@@ -20,7 +22,7 @@ export class ConnectionError extends CliError {
   /** The system's code, such as `ECONNRESET`; empty for an error without one. */
   readonly code: string;
 
-  /** There was no connection at all, so another node can be asked the same. */
+  /** No connection was established, so the request can safely be sent to another node. */
   readonly isUnconnected: boolean;
 }
 
@@ -35,7 +37,7 @@ export const neverConnected = new Set([
   "ECONNTIMEOUT",
 ]);
 
-/** Whether the server's certificate was refused. Then nothing was sent. */
+/** Whether the client has rejected the server's TLS certificate. In that case the request was not sent. */
 export function isDistrusted({ code = "" }: NodeJS.ErrnoException): boolean {
   return /CERT|ISSUER|LEAF_SIGNATURE/.test(code);
 }
@@ -51,7 +53,7 @@ function adviceFor(url: string, cause: NodeJS.ErrnoException): string {
   if (code === "ECONNREFUSED" && isHere) {
     return "; is a node running there? Use --url for another address, or start a local cluster with kvorum dev";
   }
-  // So ends a connection to the port of the peer protocol, which does not speak HTTP.
+  // These errors are what an HTTP request gets at the peer port, which does not speak HTTP.
   const isPeerPort = code === "ECONNRESET" || code?.startsWith("HPE_") === true;
   return isPeerPort ? "; if that is the peer port (--listen, 7401), use the HTTP port instead (--http, 7400)" : "";
 }

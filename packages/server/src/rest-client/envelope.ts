@@ -1,4 +1,4 @@
-/** The envelope as the commands read it: a key with all its siblings. */
+/** The envelope: the JSON form in which the HTTP API returns a key with all its siblings. */
 import type { Origin } from "@kvorum/core";
 import { withDigits, type Json } from "@kvorum/core/checks";
 import type { SiblingDocument } from "../api/rest/keys/envelope.js";
@@ -16,16 +16,16 @@ export interface SiblingView extends SiblingDocument {
 export interface Envelope {
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The sort key. Only items of ordered buckets have one. */
   readonly sort?: string;
   readonly context: string | null;
-  /** In a consistent bucket, instead of a context. */
+  /** The value's version. A key in a strongly consistent bucket has this instead of a causal context. */
   readonly version?: string;
   readonly siblings: readonly SiblingView[];
-  /** If a merge was asked for: what it could not decide. */
+  /** If the request asked for a merge: the paths at which the siblings conflict. */
   readonly paths?: readonly OpenConflict[];
   readonly merged?: Json;
-  /** Why `merged` is not the value. */
+  /** If the node could not merge the siblings: the reason. */
   readonly unmerged?: string;
 }
 
@@ -33,7 +33,7 @@ export interface OpenConflict {
   readonly path: string;
   readonly kind: "conflict" | "unknown";
   readonly ancestor?: { readonly value?: Json };
-  /** The oldest first. */
+  /** The conflicting values at this path, the oldest first. */
   readonly candidates: readonly {
     readonly value?: Json;
     readonly timestamp?: number;
@@ -42,10 +42,10 @@ export interface OpenConflict {
   }[];
 }
 
-/** A key, or an item of an ordered bucket, in a list with values. */
+/** One key, or one item of an ordered bucket, in a listing that includes values. */
 export type ListedItem = Pick<Envelope, "key" | "sort" | "siblings" | "merged" | "paths" | "unmerged">;
 
-/** As {@link jsonOf}, but merged numbers keep their digits. */
+/** Parses a response like {@link jsonOf}, but the numbers in merged values keep all their digits. */
 export function itemsOf(reply: HttpReply): Record<string, unknown> {
   const found = jsonOf(reply);
   return reply.body.includes('"paths":') ? (withDigits(reply.body.toString()) as typeof found) : found;

@@ -1,10 +1,13 @@
-/** Recognises answers that come from a proxy or another server, and would be mistaken for those of a node (I269). */
+/** Recognizes responses that come from a proxy or another server, and would be mistaken for those of a node (I269). */
 import { CliError, failedError } from "../terminal/exit.js";
 import type { HttpRequest, HttpReply } from "./messages.js";
 
 const KEY_PATH = /^\/v1\/kv\/[^/?]+\/[^/?]+(\?|$)/;
 
-/** Whether an answer would pass for a key's value, or for its absence, although no node has said so. */
+/**
+ * Whether a 200 or 404 would be taken for a key's value or its absence, although it lacks the headers or body that a
+ * node sends.
+ */
 export function isForeign({ method, path }: HttpRequest, { status, headers, body }: HttpReply): boolean {
   if (status === 200)
     return KEY_PATH.test(path) && (headers["kvorum-context"] ?? headers["kvorum-siblings"]) === undefined;

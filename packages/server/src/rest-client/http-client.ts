@@ -21,32 +21,33 @@ export interface HttpClientOptions {
   readonly connections?: number;
   /** A request fails if no byte arrives for this time. */
   readonly silenceMs?: number;
-  /** Sent with every request. */
+  /** The access token, which is sent with every request. */
   readonly token?: string | undefined;
-  /** For `https:` URLs whose certificate comes from the cluster's own authority. */
+  /** The certificates for `https:` URLs, if the server's comes from the cluster's own certificate authority. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * The member that is asked at an address which the cluster has told. Its certificate need not list that address, if it
-   * names the member: members know each other the same way. `true`: any member.
+   * The name of the member that is expected at the URL, if the cluster has supplied that address. Its certificate is
+   * then accepted if it names the member, even if it does not list the address; members verify each other in the same
+   * way. With `true`, any member is accepted.
    */
   readonly member?: string | true | undefined;
-  /** Called if the node can't be reached. Resolves with the URL of another member, which is asked from then on. */
+  /** Called if the node is unreachable. Resolves with the URL of another member, to which all further requests go. */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
-  /** Called for each `Kvorum-Warning` of a response. */
+  /** Called for each `Kvorum-Warning` header of a response. */
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 export class HttpClient {
   #target: Target;
   findOther: HttpClientOptions["findOther"];
-  /** The running search for another member, which all requests that need one share. */
+  /** The call of `findOther` that is in progress. All requests that need another member wait for the same call. */
   #search: Promise<void> | undefined;
   #member: HttpClientOptions["member"];
   readonly #agent: HttpAgent | HttpsAgent;
   readonly #request: typeof httpRequest;
   readonly #silenceMs: number;
   readonly #onWarning: HttpClientOptions["onWarning"];
-  /** What it proves itself with, and how it knows the server: also for connections to the members' peer ports. */
+  /** The token and TLS settings. Callers also use them to connect to the members' peer ports. */
   readonly security: Pick<HttpClientOptions, "token" | "tls">;
   readonly #credentials: Readonly<Record<string, string>>;
 
@@ -60,7 +61,7 @@ export class HttpClient {
     this.#member = member;
     this.#onWarning = onWarning;
     const secure = this.url.startsWith("https:");
-    // TLS takes longer to load than most commands take without it.
+    // `node:https` is loaded only when it is needed, because loading it takes longer than most commands run.
     const https = secure ? process.getBuiltinModule("node:https") : undefined;
     const options = { keepAlive: true, maxSockets: connections };
     this.#agent =
@@ -73,7 +74,7 @@ export class HttpClient {
     this.#credentials = token === undefined ? {} : { authorization: `Bearer ${tokenOf(token)}` };
   }
 
-  /** The node that is asked. */
+  /** The URL of the node to which requests currently go. */
   get url(): string {
     return this.#target.url;
   }
@@ -84,8 +85,10 @@ export class HttpClient {
   }
 
   /**
-   * Sends a request and reads the whole answer. If the server closed the kept-alive connection at that moment, a read
-   * is sent again; a write is not, because it may have arrived. @throws ConnectionError
+   * Sends a request and reads the whole response. If the server closed the kept-alive connection at that moment, a read
+   * is sent again; a write is not, because it may have arrived. If no connection can be made, the request goes to
+   * another member.
+   * @throws ConnectionError
    */
   async send(request: HttpRequest): Promise<HttpReply> {
     const { url } = this;
@@ -99,7 +102,10 @@ export class HttpClient {
     }
   }
 
-  /** Goes over to another member, unless an earlier request has left the one at `url` already. False if none answers. */
+  /**
+   * Fails over from the node at `url` to another member, unless an earlier request has done that already. Returns false
+   * if no other member responds.
+   */
   async moveFrom(url: string): Promise<boolean> {
     if (url === this.url) {
       await (this.#search ??= this.findOther?.(url)
@@ -113,7 +119,10 @@ export class HttpClient {
     return url !== this.url;
   }
 
-  /** Reads an answer that may be too large for memory, as a stream. @throws ConnectionError if no answer begins */
+  /**
+   * Sends a request whose response may be too large for memory, and returns its body as a stream.
+   * @throws ConnectionError if no response begins
+   */
   download(request: HttpRequest): Promise<Download> {
     return new Promise((resolve, reject) => {
       const outgoing = this.#open(request, this.#silenceMs);
@@ -139,8 +148,8 @@ export class HttpClient {
       outgoing.on("response", (incoming: IncomingMessage) => {
         readAll(incoming).then(
           (body) => {
-            // The server refused the request before its body was sent. It would read the next request as this body, so
-            // the connection cannot be used again.
+            // The server refused the request before its body was sent. It would read the next request as that body, so
+            // the connection cannot be reused.
             if (!outgoing.writableFinished) outgoing.destroy();
             if ("kvorum-warning" in incoming.headers)
               for (const text of incoming.headersDistinct["kvorum-warning"] ?? []) this.#onWarning?.(text);
@@ -158,7 +167,7 @@ export class HttpClient {
   #open({ method, path, headers, body, offer }: HttpRequest, silenceMs: number): ClientRequest {
     const bytes = body === undefined ? undefined : "open" in body ? body.bytes : body.byteLength;
     const outgoing = this.#request({
-      // Unlike `setTimeout` alone, this also ends the wait for a connection to a machine that is off.
+      // Unlike `setTimeout` alone, this option also limits the wait for a connection to a machine that is off.
       timeout: silenceMs,
       agent: this.#agent,
       hostname: this.#target.hostname,
@@ -168,7 +177,8 @@ export class HttpClient {
       headers: {
         ...this.#credentials,
         ...headers,
-        // A proxy may decode these, and then another key would be read or written. The node compares the two paths.
+        // A proxy may decode `%2E` and `%2F`, and then a different key would be read or written. So the path is
+        // repeated in a header, and the node compares the two.
         ...(/%2[EF]/.test(path) ? { "kvorum-path": path.split("?")[0] as string } : {}),
         ...(bytes === undefined ? {} : { "content-length": String(bytes) }),
         ...(isOffered(body, offer) ? { expect: "100-continue" } : {}),
@@ -186,10 +196,13 @@ export class HttpClient {
   }
 }
 
-/** In so many steps a download's silence is measured. */
+/** How many times within the idle timeout a download is checked for progress. */
 const SILENCE_STEPS = 10;
 
-/** While bytes wait for our reader, the socket is paused. That time is not the server's silence. */
+/**
+ * Aborts a download if the server sends nothing for `silenceMs`. Time in which received bytes wait for our own reader
+ * does not count, because the socket is paused then.
+ */
 function endIfSilent(incoming: IncomingMessage, silenceMs: number): void {
   const { socket } = incoming;
   let bytesRead = socket.bytesRead;
@@ -219,7 +232,9 @@ function httpsOptions(tls: TlsOptions | undefined, asked: () => HttpClientOption
   return { ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }), checkServerIdentity };
 }
 
-/** Its text isn't shown: it may be a token with a mistake. */
+/**
+ * Checks the form of a token. The error does not show the text, because it may be a real token with a typing mistake.
+ */
 function tokenOf(text: string): string {
   if (tokenIdOf(text) !== undefined || isGrant(text)) return text;
   throw usageError("the token is not valid: tokens begin with kvorum_");

@@ -9,17 +9,18 @@ export interface LazyBody {
 
 export interface HttpRequest {
   readonly method: "GET" | "HEAD" | "PUT" | "PATCH" | "POST" | "DELETE";
-  /** Percent-encoded, with the leading slash and the query. */
+  /** The path, percent-encoded, with its leading slash and its query. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | LazyBody;
   /**
-   * Send the headers first, and the body only if the server does not refuse them. A {@link LazyBody} is always sent so.
+   * Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). A
+   * {@link LazyBody} is always sent this way.
    */
   readonly offer?: boolean;
-  /** The server may need so long for its answer, even if that is more than the usual silence. */
+  /** Raises the client's idle timeout to this value, for a request that the server may take long to answer. */
   readonly patienceMs?: number | undefined;
-  /** Replaces the usual silence, for a request whose answer is of no use later. */
+  /** Replaces the client's idle timeout, for a request whose response is of no use after this time. */
   readonly silenceMs?: number | undefined;
 }
 

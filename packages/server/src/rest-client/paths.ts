@@ -1,11 +1,17 @@
-/** The paths and queries of requests. A wrong name of a bucket or key is refused here, before anything is sent. */
+/**
+ * Builds the paths and queries of requests. An invalid name of a bucket or key is refused here, before anything is
+ * sent.
+ */
 import type { ItemKey, Key } from "@kvorum/client";
 import { bucketProblem, keyNamesProblem } from "@kvorum/core/checks";
 import { CliError, exitCodes } from "../terminal/exit.js";
 
 export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** The path of a key, with its sort key and further parameters. `below`: such as `/history`. @throws CliError if a name is wrong */
+/**
+ * The path of a key, with its sort key and further parameters. `below` is a subresource, such as `/history`.
+ * @throws CliError if a name is invalid
+ */
 export function keyPath(bucket: string, key: Key, below = "", parameters: Parameters = {}): string {
   return `/v1/kv/${namesPath(bucket, key)}${below}${query({ sort: itemOf(key).sort, ...parameters })}`;
 }
@@ -41,7 +47,7 @@ export function segment(name: string): string {
   return name === "." || name === ".." ? name.replaceAll(".", "%2E") : encodeURIComponent(name);
 }
 
-/** `?a=1&b=2`, or nothing when every value is undefined. */
+/** Builds a query string such as `?a=1&b=2`, without the undefined values. It is empty if no value is left. */
 export function query(values: Parameters): string {
   const pairs = Object.entries(values).filter(([, value]) => value !== undefined);
   if (pairs.length === 0) return "";

@@ -1,4 +1,7 @@
-/** Reads the answer of a node: its JSON, the result of a write, or its problem as an error in the words of the commands. */
+/**
+ * Parses a node's responses: their JSON, the result of a write, or a problem, which becomes an error whose advice names
+ * commands instead of HTTP headers.
+ */
 import { versionOfTag } from "@kvorum/core/checks";
 import { failedError, problemError, type Problem } from "../terminal/exit.js";
 import type { HttpReply } from "./messages.js";
@@ -10,7 +13,7 @@ export function expect(reply: HttpReply, ...statuses: readonly number[]): HttpRe
   throw problemError(problemOf(reply), reply.status, Number.isFinite(seconds) ? seconds * 1000 : undefined);
 }
 
-/** @throws CliError if the answer is not a JSON object */
+/** Parses a response's body. @throws CliError if it is not a JSON object */
 export function jsonOf(reply: HttpReply): Record<string, unknown> {
   try {
     const found: unknown = JSON.parse(reply.body.toString("utf8"));
@@ -25,12 +28,15 @@ export const contextHeader = "kvorum-context";
 
 /** The result of a write. */
 export interface Stored {
-  /** Undefined in a consistent bucket, where a value has a version instead. */
+  /**
+   * The causal context after the write. Undefined in a strongly consistent bucket, where a value has a `version`
+   * instead.
+   */
   readonly context: string | undefined;
   readonly version?: string | undefined;
   /** The number of values that the key has now. */
   readonly siblings: number;
-  /** After a write of a document. */
+  /** The number of unresolved conflicts. Set only after a write of a document. */
   readonly questions?: number | undefined;
 }
 
@@ -51,7 +57,7 @@ export function questionsOf({ headers: { "kvorum-questions": count } }: HttpRepl
   return count === undefined ? undefined : Number(count);
 }
 
-/** Undefined unless the key is in a consistent bucket and has a value. */
+/** The value's version, from the ETag. Undefined unless the key is in a strongly consistent bucket and has a value. */
 export function versionOf({ headers: { etag } }: HttpReply): string | undefined {
   return etag === undefined ? undefined : versionOfTag(etag);
 }
@@ -69,7 +75,10 @@ export function problemOf(reply: HttpReply): Problem {
   return { type: "about:blank", title: `HTTP ${reply.status}`, status: reply.status, detail };
 }
 
-/** The server's advice for clients of HTTP, after the last semicolon, and what the same advice is for a command. */
+/**
+ * For each type of problem: how the server's advice for HTTP clients begins, after the last semicolon of its message,
+ * and the equivalent advice for the command line, which replaces it.
+ */
 const commandAdvice: Readonly<Record<string, readonly [http: string, command: string]>> = {
   "urn:kvorum:exists": ["If-None-Match", "leave out --if-absent to replace it"],
   "urn:kvorum:not-found": [

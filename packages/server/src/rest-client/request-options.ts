@@ -5,8 +5,8 @@ import type { Parameters } from "./paths.js";
 import { contextHeader } from "./replies.js";
 
 /**
- * How many replies a request needs, and how long it may take. Words such as `quorum` are passed on as they are: the
- * server checks them.
+ * How many replicas must respond to a request, and how long it may take. Words such as `quorum` are passed on as they
+ * are, for the server to validate.
  */
 export interface QuorumOptions {
   readonly r?: string;
@@ -17,25 +17,30 @@ export interface QuorumOptions {
 
 export interface ReadOptions extends QuorumOptions {
   readonly local?: boolean;
-  /** The node merges the siblings. */
+  /** Ask the node to merge the key's siblings into one value. */
   readonly merge?: boolean;
   readonly document?: boolean | undefined;
 }
 
 export interface WriteOptions extends QuorumOptions {
   readonly restore?: true | undefined;
-  /** `current`: the write replaces the versions that a quorum has now. */
+  /**
+   * The causal context of the write. With the word `current`, the write replaces the versions that a quorum has now.
+   */
   readonly context?: string | undefined;
   readonly contentType?: string | undefined;
   readonly document?: boolean | undefined;
   readonly ifAbsent?: boolean | undefined;
-  /** With or without the quotes of its ETag. */
+  /** Write only if the key has this version, given with or without the quotes of its ETag. */
   readonly ifVersion?: string | undefined;
-  /** A duration, seconds, or `none`. */
+  /** The time to live: a duration such as `30m`, a number of seconds, or `none`. */
   readonly ttl?: string | undefined;
-  /** Milliseconds since the epoch. */
+  /** When the value expires, in milliseconds since the epoch. */
   readonly expires?: number | undefined;
-  /** Whose history a delete erases: that of its key, or of all keys that begin with it. */
+  /**
+   * Makes a delete also erase the retained history of overwritten values: that of its key, or, with `prefix`, that of
+   * all keys that begin with it.
+   */
   readonly purge?: true | "prefix" | undefined;
   readonly idempotencyKey?: string;
   /**
@@ -43,16 +48,22 @@ export interface WriteOptions extends QuorumOptions {
    * exist.
    */
   readonly attempt?: number;
-  /** The value is not an edit of what the context covers, so its version must not record changes. */
+  /**
+   * The value is not an edit of the versions that it replaces, so the node must not record changes against them for
+   * merges.
+   */
   readonly isUnrelated?: boolean;
-  /** Send the headers first, and the body only if the server does not refuse them. */
+  /** Send the headers first, and the body only if the server does not refuse them (`Expect: 100-continue`). */
   readonly offer?: boolean;
 }
 
-/** A node that is up answers when a request's time is over. This much is added for the network and for a busy machine. */
+/**
+ * A running node responds when a request's timeout is over. The client waits this much longer, for the network and for
+ * a busy machine.
+ */
 const ANSWER_MARGIN_MS = 2_000;
 
-/** For how long a node may be silent after a request with this timeout. */
+/** The client's idle timeout for a request with this timeout, in milliseconds. */
 export function silenceAfter(timeoutMs: number): number {
   return timeoutMs + ANSWER_MARGIN_MS;
 }
@@ -87,7 +98,10 @@ export function writeHeaders(
   return headers;
 }
 
-/** A lifetime as people write it, `30m`, `90` or `none`, as the server takes it: in seconds. @throws CliError */
+/**
+ * Converts a time to live as people write it, such as `30m`, `90` or `none`, to the seconds that the server takes.
+ * @throws CliError if it is invalid
+ */
 export function secondsOf(ttl: string): string {
   const seconds = parseLifetime(ttl);
   if (typeof seconds === "number") return seconds === 0 ? "none" : String(seconds);

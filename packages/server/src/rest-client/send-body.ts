@@ -2,7 +2,10 @@
 import type { ClientRequest } from "node:http";
 import type { LazyBody, HttpRequest } from "./messages.js";
 
-/** How long to wait for a refusal after the server has asked for the body: it sends a refusal immediately. */
+/**
+ * How long to wait after `100 Continue` before sending the body. A server that refuses the request does so immediately
+ * after.
+ */
 const REFUSAL_GRACE_MS = 20;
 const OFFER_UNANSWERED_MS = 1000;
 

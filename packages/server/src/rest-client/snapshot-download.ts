@@ -1,6 +1,7 @@
 /**
- * Downloads a member's snapshot, and goes on with the same snapshot if the connection ends early: because it was cut, or
- * because the member closed it while we uploaded a file. A new snapshot would not be of the same moment as the others'.
+ * Downloads a member's snapshot, and resumes the same snapshot if the connection ends early: because it broke, or
+ * because the member closed it while we were busy uploading a file. A new snapshot would not be of the same moment as
+ * the other members'.
  */
 import { randomUUID } from "node:crypto";
 import { Readable } from "node:stream";
@@ -15,7 +16,10 @@ type Ask = (headers: Readonly<Record<string, string>>) => Promise<Download>;
 
 const PAUSES_MS = [100, 400, 1_500, 3_000];
 const CUT = new Set(["ECONNRESET", "EPIPE"]);
-/** A proxy may be restarting. At the first request, a refused connection means that the member is down. */
+/**
+ * The errors after which a resuming request is retried. They include a refused connection, because a proxy may be
+ * restarting. At the first request, that error means that the member is down.
+ */
 const CUT_OR_REFUSED = new Set([...CUT, "ECONNREFUSED"]);
 
 export async function downloadSnapshot(ask: Ask): Promise<Readable> {
@@ -29,10 +33,12 @@ export async function downloadSnapshot(ask: Ask): Promise<Readable> {
       return { body, offset };
     };
     try {
-      // Not `yield*`, which would pass the reader's error on as if it were the connection's.
+      // `yield*` is not used, because it would pass an error of our consumer into `resumed`, which would take it for a
+      // broken connection.
       for await (const chunk of resumed(first.body, PAUSES_MS, rest)) yield chunk;
     } finally {
-      // Asking for the end tells the member to delete the snapshot. If that fails, it does so a little later.
+      // Requesting the offset after the last byte tells the member to delete the snapshot. If that request fails, the
+      // member deletes it after a timeout.
       await from(bytes).then(
         ({ body }) => body.resume(),
         () => {},

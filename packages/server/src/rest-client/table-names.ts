@@ -1,4 +1,7 @@
-/** People know a table and its items by other names than those under which they are stored. */
+/**
+ * Translates between the names by which users know a DynamoDB table and its items, and the bucket and keys under which
+ * they are stored.
+ */
 import type { TableName } from "../conflicts/table-items.js";
 import { isName } from "../dynamodb/model/limits.js";
 import type { KvorumApi } from "./api.js";
@@ -10,18 +13,22 @@ export interface Name {
   readonly bucket: string;
   readonly key: string;
   readonly sort?: string | undefined;
-  /** Of an item in a table. Requests need the stored names, in which numbers and bytes are not readable. */
+  /**
+   * For an item of a table: its readable names. The other fields are the stored names, which requests need, and in
+   * which numbers and bytes are encoded.
+   */
   readonly table?: TableName | undefined;
 }
 
-/** The names that the user wrote. */
+/** The names to show to the user: for an item of a table its readable names, and otherwise the names as they are. */
 export function readableName(name: Name): Name {
   const { table } = name;
   return table === undefined ? name : { bucket: table.name, key: table.key, sort: table.sort };
 }
 
 /**
- * A bucket need not be created, so a command that takes a table's name for a bucket's would find nothing, and succeed.
+ * Refuses a table's name where a bucket is expected. Buckets need not be created, so the command would otherwise find
+ * an empty bucket, and succeed.
  * @throws CliError if a table has the name, and the list of buckets shows that no bucket has it
  */
 export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
@@ -33,16 +40,17 @@ export async function refuseTable(api: KvorumApi, name: string): Promise<void> {
 }
 
 export interface NamedTable {
-  /** Where its items are. */
+  /** The internal bucket that stores the table's items. */
   readonly bucket: string;
   /** Whether a bucket has the same name; undefined if the token may not list the buckets. */
   readonly hasNamesake: boolean | undefined;
 }
 
-/** Undefined if the token knows no table of this name. */
+/** Looks up a table by its name. Undefined if there is none, or if the token may not see it. */
 export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTable | undefined> {
   const bucket = await bucketOfTable(api, name).catch(async (error: unknown) => {
-    // Without a majority no table can be ruled out. But a bucket of that name would go first anyway.
+    // Without a majority, the node cannot tell whether the table exists. That does not matter if a bucket may have the
+    // name, because the bucket takes precedence.
     const isUnknown = error instanceof CliError && error.problem.type === "urn:kvorum:quorum-not-met";
     if (isUnknown && (await hasBucket(api, name)) !== false) return undefined;
     throw error;
@@ -51,7 +59,7 @@ export async function tableNamed(api: KvorumApi, name: string): Promise<NamedTab
   return { bucket, hasNamesake: await hasBucket(api, name) };
 }
 
-/** Undefined if the token may not list the buckets. */
+/** Whether the list of buckets has this name. Undefined if the token may not list the buckets. */
 async function hasBucket({ http }: KvorumApi, name: string): Promise<boolean | undefined> {
   const list = await http.send({ method: "GET", path: "/v1/buckets" });
   if (list.status === 403) return undefined;
@@ -59,13 +67,19 @@ async function hasBucket({ http }: KvorumApi, name: string): Promise<boolean | u
   return buckets.some((each) => each.name === name);
 }
 
-/** The bucket of a table's items, if only a table has the name; otherwise the name. */
+/**
+ * The bucket that a user means by `name`: the internal bucket of a table if only a table has that name, and otherwise
+ * `name` itself.
+ */
 export async function bucketMeant(api: KvorumApi, name: string): Promise<string> {
   const table = await tableNamed(api, name);
   return table?.hasNamesake === false ? table.bucket : name;
 }
 
-/** The stored names of an item, if only a table has the name of the bucket; otherwise the same names. */
+/**
+ * The stored names that a user means. If only a table has the name in `bucket`, the node encodes the item's key;
+ * otherwise the names stay as they are.
+ */
 export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
   const bucket = await bucketMeant(api, name.bucket);
   if (bucket === name.bucket) return name;
@@ -76,11 +90,15 @@ export async function namesMeant(api: KvorumApi, name: Name): Promise<Name> {
   return { bucket, key, sort: sort || undefined, table: { name: name.bucket, ...typed } };
 }
 
-/** @throws CliError if the node is too busy to say, so that a table is not taken for an empty bucket */
+/**
+ * The internal bucket of the table `name`; undefined if there is no such table.
+ * @throws CliError if the node is too busy to tell, so that a table is not taken for an empty bucket
+ */
 export async function bucketOfTable({ http }: KvorumApi, name: string): Promise<string | undefined> {
   if (!isName(name)) return undefined;
   const table = await http.send({ method: "GET", path: `/v1/tables/${segment(name)}` }).catch((error: unknown) => {
-    // If the URL is wrong, the command's own request will say so.
+    // The response did not come from a node. Ignore that here, because the command's own request will report the wrong
+    // URL.
     if (error instanceof CliError && error.problem.type === "urn:kvorum:not-kvorum") return undefined;
     throw error;
   });

@@ -1,4 +1,4 @@
-/** Reads the URL of a node as users give it. */
+/** Parses the URL of a node as users type it, with or without `http://`. */
 import { usageError } from "../terminal/exit.js";
 
 export interface Target {

@@ -1,5 +1,5 @@
 /**
- * How a command ends: its exit codes, and the error class that contains a problem (RFC 9457) for the person and for
+ * How a command ends: its exit codes, and the error class that carries a problem document (RFC 9457) for people and for
  * scripts.
  */
 import { shownNames } from "@kvorum/core/checks";
@@ -24,7 +24,7 @@ export class CliError extends Error {
   constructor(
     readonly exit: ExitCode,
     readonly problem: Problem,
-    /** After how long the server asked to be tried again. */
+    /** How long the server has asked the client to wait before a retry. */
     readonly retryAfterMs?: number,
   ) {
     super(problem.detail);
@@ -42,7 +42,10 @@ export function notFoundError(names: Parameters<typeof shownNames>[0]): CliError
   return new CliError(exitCodes.notFound, { type: "urn:kvorum:not-found", title: "Not found", status: 404, detail });
 }
 
-/** The error for a failure outside of the cluster: a file, a connection, an answer that is not Kvorum's. */
+/**
+ * The error for a failure outside of the cluster, such as an unreadable file, a broken connection, or a response that
+ * is not Kvorum's.
+ */
 export function failedError(name: string, title: string, detail: string, more: Record<string, unknown> = {}): CliError {
   return new CliError(exitCodes.failed, { type: `urn:kvorum:${name}`, title, detail, ...more });
 }
@@ -53,8 +56,9 @@ const exitsByType: Readonly<Record<string, ExitCode>> = {
 };
 
 /**
- * The error for a problem that the HTTP API returned. Only a node's own `not-found` is "not found", since any server
- * can say 404. 400 is "wrong usage", siblings have their own code, and all others are "failed".
+ * The error for a problem that the HTTP API returned, with its exit code. Only the problem type `not-found` gives the
+ * code for "not found", since any server can respond with 404. Siblings have their own code, status 400 is "wrong
+ * usage", and all others are "failed".
  */
 export function problemError(problem: Problem, status: number, retryAfterMs?: number): CliError {
   const exit = exitsByType[problem.type] ?? (status === 400 ? exitCodes.usage : exitCodes.failed);
@@ -64,7 +68,7 @@ export function problemError(problem: Problem, status: number, retryAfterMs?: nu
 /** The problem in one line for people. For a write it also says whether the write may have had an effect. */
 export function problemLine(problem: Problem): string {
   const detail = oneLine(problem.detail === "" ? problem.title : problem.detail);
-  // The detail of `outcome-unknown` says what is known, which may be that the write has taken effect.
+  // Add nothing to `outcome-unknown`. Its own detail says what is known, which may be that the write has taken effect.
   if (problem["effect"] !== "unknown" || problem.type === "urn:kvorum:outcome-unknown") return detail;
   return `${detail}${detail.endsWith(".") ? "" : "."} The outcome of the write is unknown: it may still take effect`;
 }
@@ -78,7 +82,7 @@ export function messageOf(error: unknown): string {
   return oneLine(error instanceof Error ? error.message : String(error));
 }
 
-/** A person has answered a question with no. */
+/** The error for a command that the user has declined to confirm. */
 export function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }

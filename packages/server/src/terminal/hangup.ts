@@ -1,19 +1,27 @@
-/** What every command does at SIGHUP: it stops if it has a terminal, which has then closed, and otherwise goes on (I1163). */
+/**
+ * How every command reacts to SIGHUP. With a terminal, the signal means that the terminal has closed, and the command
+ * stops. Without one, it ignores the signal (I1163).
+ */
 import { closeSync } from "node:fs";
 import { isatty } from "node:tty";
 
-/** The `nohup` of macOS redirects only the output. */
+/**
+ * The file descriptors that are checked for a terminal. On macOS stdin is left out, because its `nohup` redirects only
+ * the output.
+ */
 const DESCRIPTORS = process.platform === "darwin" ? [1, 2] : [0, 1, 2];
 
 /**
- * Call it at the start, because a closed terminal is no longer recognised as one. Returns whether SIGHUP stops this
- * process. Node.js undoes what `nohup` has set for the signal, so only the redirected streams tell of it.
+ * Returns whether SIGHUP should stop this process, and otherwise ignores the signal. Node.js resets the signal's
+ * disposition that `nohup` has set, so only the redirected streams show that `nohup` was used. Call this at the start,
+ * because a closed terminal is no longer recognized as one.
  */
 export function prepareForHangup(): boolean {
   const terminals = DESCRIPTORS.filter((descriptor) => isatty(descriptor));
   if (terminals.length === 0) process.on("SIGHUP", () => {});
   process.on("exit", () => {
-    // At its end Node.js resets each terminal that is still open as a descriptor, and aborts if that fails.
+    // At exit, Node.js resets the mode of each terminal whose descriptor is still open, and aborts if that fails. So
+    // close those whose terminal is gone.
     for (const descriptor of terminals) if (!isatty(descriptor)) closeSync(descriptor);
   });
   return terminals.length > 0;

@@ -1,15 +1,17 @@
-/** How to call the command line, so that the commands that it prints work when they are copied. */
+/** Finds out how the user invokes the command line, so that the commands that it suggests work when they are copied. */
 import { existsSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";
 import { quoted } from "@kvorum/core/checks";
 
 /**
- * `kvorum` if the user's shell finds it: after a global installation, or in a container. Otherwise `npx kvorum`, which works in a checkout and in a
- * project that has installed the package. `script`: the path of the running program.
+ * Returns `kvorum` if the user's shell finds it, as after a global installation or in a container. Otherwise returns
+ * `npx kvorum`, which works in a checkout and in a project that has installed the package. `script` is the path of the
+ * running program.
  */
 export function invocationOf(script: string, env: Readonly<Record<string, string | undefined>>): string {
   if (basename(script) === "kvorum.mjs") return `node ${quoted(script)}`;
-  // npm and npx add folders of the project to the PATH, but only for the programs that they start.
+  // Ignore the `node_modules` directories in the PATH: npm and npx add them only for the programs that they start, so
+  // the user's shell lacks them.
   const isOfNpm = (folder: string): boolean => env["npm_command"] !== undefined && folder.includes("node_modules");
   const folders = (env["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "" && !isOfNpm(folder));
   return folders.some((folder) => existsSync(join(folder, "kvorum"))) ? "kvorum" : "npx kvorum";

@@ -21,11 +21,17 @@ export interface Io {
   readonly invocation?: string;
   /** The name of the user who runs the process; undefined if the system has none. */
   readonly user?: string | undefined;
-  /** The arguments before they were decoded; undefined if the system does not tell. */
+  /**
+   * The raw bytes of the command's arguments, before they were decoded as UTF-8. Undefined if the system does not
+   * provide them.
+   */
   argumentBytes?(): readonly Buffer[] | undefined;
   /** Calls `listener` for each signal that asks the process to end, SIGHUP of a closed terminal included, until the returned function is called. */
   onSignal(listener: (signal?: NodeJS.Signals) => void): () => void;
-  /** Set by a command whose work is not its output, such as a node: it goes on when stdout can no longer be written. */
+  /**
+   * Set by a command whose purpose is not its output, such as a node. It then keeps running when stdout can no longer
+   * be written.
+   */
   outlivesReader?: boolean;
   /** Ends the process immediately, without waiting for running operations. */
   exitNow(code: number): void;
@@ -47,7 +53,7 @@ export function processIo(): Io {
     stderr: process.stderr,
     env: process.env,
     get invocation() {
-      // A program that reads the output finds the same commands on every machine.
+      // Without a terminal, a program is reading the output, and it should get the same text on every machine.
       if (process.stdout.isTTY !== true && process.stderr.isTTY !== true) return "kvorum";
       return invocationOf(process.argv[1] ?? "", process.env);
     },
@@ -60,7 +66,10 @@ export function processIo(): Io {
   };
 }
 
-/** If a disk takes only a part of a write, `process.stdout` drops the rest silently, and an export would end as if it were whole. */
+/**
+ * A stream for stdout when that is a file. If a full disk takes only a part of a write, `process.stdout` drops the rest
+ * silently, and a truncated export would seem to have succeeded.
+ */
 function fileOutput(): Writable {
   return new Writable({
     write(chunk: Buffer, _, done) {
@@ -91,7 +100,7 @@ export function widthOf({ columns = 0 }: OutputStream): number {
   return columns > 0 ? columns : 120;
 }
 
-/** Writes, and waits while the reader is slower than we are. */
+/** Writes to a stream, and waits for it to drain if its reader is slower than we are. */
 export async function write(stream: OutputStream, data: string | Uint8Array): Promise<void> {
   if (!stream.write(data)) await once(stream, "drain");
 }

@@ -21,7 +21,7 @@ export function printable(text: string): string {
   });
 }
 
-/** The same for a text of several lines: their breaks and tabs stay. */
+/** Like {@link printable} for a text of several lines: its line breaks and tabs stay. */
 export function printableLines(text: string): string {
   return text.replace(/[^\r\n\t]+|\r(?!\n)/g, printable);
 }
@@ -38,7 +38,7 @@ function printableJson(text: string): string {
   return JSON.stringify(text).replace(UNPRINTABLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** `1.4 MiB`. */
+/** Formats a size with a binary unit, such as `1.4 MiB`. */
 export function formatBytes(bytes: number): string {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"] as const;
   const power = Math.min(units.length - 1, bytes < 1 ? 0 : Math.floor(Math.log2(bytes) / 10));
@@ -46,18 +46,21 @@ export function formatBytes(bytes: number): string {
   return `${power === 0 ? Math.round(scaled) : scaled.toFixed(1)} ${units[power]}`;
 }
 
-/** `2026-11-23 09:30:00.123Z`: readable, sortable, and the same on every machine. */
+/** Formats a time in UTC, such as `2026-11-23 09:30:00.123Z`: readable, sortable, and the same on every machine. */
 export function formatTime(ms: number): string {
   const time = new Date(ms);
   return Number.isNaN(time.getTime()) ? String(ms) : time.toISOString().replace("T", " ");
 }
 
-/** `1 key`, `2 keys`. */
+/** Formats a count with its noun, such as `1 key` or `2 keys`. */
 export function plural(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString("en-US")} ${count === 1 ? one : many}`;
 }
 
-/** The letters of Chinese, Japanese and Korean, their punctuation, and emoji. */
+/**
+ * The characters that take two columns in a terminal: Chinese, Japanese and Korean letters, their punctuation, and
+ * emoji.
+ */
 const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/gu;
 

@@ -1,6 +1,6 @@
 /**
- * A progress bar on stderr, if that is a terminal. It is our own: the bars of prompt libraries take over Ctrl-C and
- * stdin, which an import may be reading.
+ * A progress bar on stderr, if that is a terminal. No library is used, because the bars of prompt libraries take over
+ * Ctrl-C and stdin, which an import may be reading.
  */
 import type { OutputStream } from "./io.js";
 
@@ -17,7 +17,9 @@ const CELLS = 24;
 const ERASE_LINE = "\r\u001b[K";
 const silent: ProgressBar = { advance: () => undefined, clear: () => undefined };
 
-/** With a `total` of 0 (unknown) only the message is shown. */
+/**
+ * Creates a bar that is drawn only at a terminal. With a `total` of 0, which means unknown, only the message is shown.
+ */
 export function progressBar(stream: OutputStream, total: number, wanted = true): ProgressBar {
   if (!wanted || stream.isTTY !== true) return silent;
   let done = 0;

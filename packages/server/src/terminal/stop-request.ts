@@ -5,9 +5,9 @@ const STOPPED_AT_ONCE = 1;
 const LOOK_MS = 500;
 
 export class StopRequest {
-  /** Resolves when the command shall stop. */
+  /** Resolves when the command is to stop. */
   readonly requested: Promise<undefined>;
-  /** If set, a second signal calls it, and does not end the process. */
+  /** Called at a second signal. If it is not set, a second signal ends the process at once. */
   onRepeat: (() => void) | undefined;
   readonly #io: Io;
   readonly #forget: () => void;
@@ -21,7 +21,8 @@ export class StopRequest {
       this.#request = () => resolve(undefined);
     });
     this.#forget = io.onSignal((signal) => {
-      // A closing terminal sends SIGHUP, and its shell sends it again. That is no request to hurry.
+      // A closing terminal sends SIGHUP, and its shell sends it again. That repetition must not count as a second
+      // signal, which would end the process at once.
       if (this.#asked && signal === "SIGHUP") return;
       if (this.#asked) return this.onRepeat === undefined ? io.exitNow(STOPPED_AT_ONCE) : this.onRepeat();
       this.#asked = true;
@@ -30,14 +31,17 @@ export class StopRequest {
   }
 
   /**
-   * Stops when stdin ends. The parent process holds the other end of the pipe, and the system closes it even if the
-   * parent is killed.
+   * Also requests a stop when stdin ends. The parent process holds the other end of that pipe, and the system closes it
+   * even if the parent is killed.
    */
   whenStdinEnds(): void {
     this.#io.stdin.on("close", this.#request).on("end", this.#request).on("error", this.#request).resume();
   }
 
-  /** Stops when the process that started this one has ended, which no signal tells. */
+  /**
+   * Also requests a stop when the parent process has ended. No signal reports that, so this polls the parent's process
+   * id.
+   */
   whenParentEnds(): void {
     const parent = process.ppid;
     this.#look = setInterval(() => {

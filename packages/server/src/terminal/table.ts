@@ -1,4 +1,7 @@
-/** Tables with plain columns. In a module of its own, because most commands print none and start faster without. */
+/**
+ * Prints tables with plain columns. It is a module of its own, because most commands print no table and start faster
+ * without its library.
+ */
 import Table from "cli-table3";
 import type { Colours } from "./output.js";
 
@@ -6,7 +9,10 @@ const edges = ["top", "bottom", "left", "right", "mid"].flatMap((edge) => [edge,
 const corners = ["top-left", "top-right", "bottom-left", "bottom-right"];
 const noBorders = { ...Object.fromEntries([...edges, ...corners].map((border) => [border, ""])), middle: "  " };
 
-/** A table: a header, one line for each row, and two spaces between the columns. Cells are made {@link printable}. */
+/**
+ * Formats a table: a header, one line for each row, and two spaces between the columns. The caller must have escaped
+ * control characters in the cells.
+ */
 export function columns(
   colours: Colours,
   head: readonly string[],

@@ -1,10 +1,12 @@
 /** `--boolean`: turns a cell of a table into `true` or `false`. */
 
-/** With the words that spreadsheets write in the most common languages, and the letters of PostgreSQL. */
+/**
+ * The accepted words include those that spreadsheets write in the most common languages, and PostgreSQL's `t` and `f`.
+ */
 const TRUE = /^(?:true|t|yes|y|1|wahr|ja|vrai|oui|verdadero|verdadeiro|vero|waar|s[ií])$/i;
 const FALSE = /^(?:false|f|no|n|0|falsch|nein|faux|non|falso|onwaar|nee)$/i;
 
-/** Returns JSON text, or else what is wrong with the cell, as the end of a sentence. */
+/** Returns the cell as JSON text, or what is wrong with it, worded to continue a sentence about the cell. */
 export function booleanOf(cell: string): string | { readonly problem: string } {
   if (TRUE.test(cell.trim())) return "true";
   return FALSE.test(cell.trim()) ? "false" : { problem: "is not a boolean, such as true, false, yes, no, 1 or 0" };

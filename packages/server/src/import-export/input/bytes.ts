@@ -1,4 +1,4 @@
-/** The bytes of an input, unpacked, in pieces of which the first is large enough to recognise the format. */
+/** Reads an input's bytes in pieces, and decompresses gzip. The first piece is large enough to recognize the format. */
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { messageOf } from "../../terminal/exit.js";
@@ -9,13 +9,18 @@ export interface BytePiece {
   readonly isLast: boolean;
 }
 
-/** What is wrong within this much of an input is found before anything is stored. */
+/** The size of the first piece. An error within these bytes is found before the import stores anything. */
 const HEAD_BYTES = 1024 * 1024;
 const PIECE_BYTES = 256 * 1024;
-/** A program that writes a JSON line now and then must not have to fill the head. */
+/**
+ * If the input pauses this long after a complete JSON line, the first piece ends early. So the lines of a program that
+ * writes only now and then are imported without waiting for {@link HEAD_BYTES}.
+ */
 const PAUSE_MS = 1_000;
 
-/** Forms that are not read, by their first bytes. */
+/**
+ * The file formats that cannot be imported: a pattern for their first bytes in hexadecimal, and the advice to print.
+ */
 const foreign: readonly (readonly [begin: RegExp, what: string])[] = [
   [/^504b0304/, "is a zip file or a spreadsheet: unpack it, or save it as CSV"],
   [/^d0cf11e0/, "is a spreadsheet: save it as CSV"],
@@ -44,12 +49,12 @@ export async function* piecesOf(source: AsyncIterable<Buffer>, headBytes = HEAD_
     for await (const chunk of rest()) yield { bytes: chunk, isLast: false };
     yield { bytes: Buffer.alloc(0), isLast: true };
   } finally {
-    // Not awaited: a read of stdin may be pending.
+    // The close is not awaited, because it would wait for a pending read of stdin.
     chunks.return?.().catch(() => {});
   }
 }
 
-/** `next`: a read that was begun, and had not ended after the pause. */
+/** Reads the input's first piece. If the input has paused, `next` is the read that is still pending. */
 async function headOf(
   chunks: AsyncIterator<Buffer>,
   headBytes: number,
@@ -79,7 +84,8 @@ async function* gunzipped(head: Buffer, rest: AsyncIterable<Buffer>): AsyncGener
     yield* rest;
   };
   try {
-    // An error of any stage also ends the last one, where the loop gets it.
+    // The callback can ignore errors: an error in any stage of the pipeline also destroys the last stream, whose
+    // iteration then throws.
     yield* pipeline(Readable.from(packed()), createGunzip({ chunkSize: PIECE_BYTES }), () => {});
   } catch (error) {
     throw new InputError(`is a gzip file that is damaged or cut off: ${messageOf(error)}`);

@@ -5,7 +5,10 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const TYPES = new Set(["S", "N", "B", "SS", "NS", "BS", "M", "L", "BOOL", "NULL"]);
 
-/** The attributes of a line of an export, `{"Item":{…}}`, or of an item of a scan. Undefined for other records. */
+/**
+ * The typed attributes of a DynamoDB item: either a line of an export, `{"Item":{…}}`, or a bare item from a scan.
+ * Undefined for other records.
+ */
 export function attributesOf(record: Fields): Fields | undefined {
   const { Item: item } = record;
   if (isObject(item) && Object.keys(record).length === 1 && areTyped(item)) return item;
@@ -22,7 +25,10 @@ function typeOf(value: unknown): string | undefined {
   return other === undefined && TYPES.has(type) ? type : undefined;
 }
 
-/** Fields are sorted, since DynamoDB gives them in any order. @throws TypeError for what DynamoDB would not write */
+/**
+ * Converts an item's attributes to JSON text. Fields are sorted by name, since DynamoDB returns them in any order.
+ * @throws TypeError for an attribute that DynamoDB would not write
+ */
 export function plainJson(attributes: Fields): string {
   const names = Object.keys(attributes).toSorted();
   return `{${names.map((name) => `${JSON.stringify(name)}:${attributeJson(attributes[name])}`).join()}}`;
@@ -43,7 +49,7 @@ function attributeJson(attribute: unknown): string {
   throw new TypeError(`has ${JSON.stringify(attribute).slice(0, 60)}, which is not a DynamoDB attribute`);
 }
 
-/** DynamoDB also takes `+1`, `.5` and `007`, which JSON does not. */
+/** Converts a DynamoDB number to a JSON number. DynamoDB also accepts `+1`, `.5` and `007`, which JSON does not. */
 function numberJson(text: string): string {
   const [, sign, whole, fraction, exponent = ""] =
     /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d+)?$/.exec(text) ?? [];

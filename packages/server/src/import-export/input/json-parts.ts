@@ -1,7 +1,9 @@
 /** Takes well-formed JSON apart as text, so that numbers keep their digits. */
 import { stringEnd } from "@kvorum/core/checks";
 
-/** The texts between the commas and colons of an object or a list: its items, or its names and values in turns. */
+/**
+ * Splits a JSON array into the texts of its items, or an object into the texts of its names and values, alternating.
+ */
 export function partsOf(json: string): string[] {
   const parts: string[] = [];
   let depth = 0;
@@ -22,7 +24,10 @@ export function partsOf(json: string): string[] {
   return parts;
 }
 
-/** The text of a field; as in `JSON.parse`, the last one of that name. Undefined if there is none, or if `json` is no object. */
+/**
+ * The JSON text of one field's value. As in `JSON.parse`, the last field of that name counts. Undefined if there is
+ * none, or if `json` is not an object.
+ */
 export function fieldText(json: string, name: string): string | undefined {
   if (!json.startsWith("{")) return undefined;
   const parts = partsOf(json);
@@ -30,7 +35,7 @@ export function fieldText(json: string, name: string): string | undefined {
   return undefined;
 }
 
-/** Without white space and needless escapes, so that the layout of a file does not change what is stored. */
+/** Removes white space and needless escapes from JSON text, so that a file's layout does not change what is stored. */
 export function compact(json: string): string {
   let result = "";
   for (let at = 0; at < json.length;) {

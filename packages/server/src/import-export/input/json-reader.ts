@@ -1,4 +1,7 @@
-/** Makes entries of JSON records: of Kvorum's own lines, or, with `--key`, of any objects and of DynamoDB's items. */
+/**
+ * Turns JSON records into import entries. The records are lines of `kvorum export`, or, with `--key`, arbitrary objects
+ * or DynamoDB items.
+ */
 import { nestingProblem, quoted, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
 import { messageOf } from "../../terminal/exit.js";
 import { itemOf, shownItem, type ImportEntry, type SourceItem } from "../entry.js";
@@ -12,14 +15,14 @@ import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 type Fields = Readonly<Record<string, unknown>>;
 
 export class JsonReader {
-  /** Decided by the first object. */
+  /** Whether the records are DynamoDB items. The first object decides that, and until then it is undefined. */
   #isDynamoDb: boolean | undefined;
   #fields: readonly string[] = [];
-  /** Whether a record had the fields of a key and a value. */
+  /** Whether any record so far had the fields that the import needs. If none has, the input as a whole is refused. */
   #hasFitted = false;
   #keyFields: readonly string[] = [];
   #sortFields: readonly string[] = [];
-  /** The values of DynamoDB's items in the current piece, by their keys. */
+  /** The values of the DynamoDB items in the current piece of the input, by key, to detect two items with one key. */
   readonly #seen = new Map<string, string>();
 
   constructor(
@@ -90,7 +93,10 @@ export class JsonReader {
     return entry;
   }
 
-  /** A table has each key once. Two items with one key mean that `--key` is incomplete, and that all but one would be lost. */
+  /**
+   * Refuses two different items with the same key. A table has each key once, so `--key` must lack the sort key, and
+   * importing would lose all of those items but one.
+   */
   #refuseTwin(key: string, value: string, line: number): void {
     if ((this.#seen.get(key) ?? value) !== value) {
       const advice = `if the table has a sort key, give --key ${quoted(`${this.#keyFields.join()},SORTKEY`)}`;

@@ -1,38 +1,46 @@
-/** Finds the records of JSON input piece by piece, so that a file of any size fits in memory: lines, or the items of documents. */
+/**
+ * Splits JSON input into records as it streams in, so that a file of any size can be read. The records are lines, whole
+ * documents, or the items of an array.
+ */
 import type { TextPlace } from "@kvorum/core/checks";
 import { InputError } from "./input-error.js";
 
-/** `start`: where the record begins in the input. */
+/** Receives the text of one record, and the line and column at which it begins in the input. */
 type OnRecord = (json: string, start: TextPlace) => void;
 
 export interface JsonSplitter {
-  /** Whether a record that is not JSON leaves the next one intact. */
+  /** Whether the records are lines. Then a malformed record does not prevent reading the next one. */
   readonly isByLine: boolean;
-  /** The size of the record that has not ended yet. */
+  /** The number of buffered characters of the record that has not ended yet. */
   readonly pending: number;
   push(text: string, isLast: boolean, onRecord: OnRecord): void;
 }
 
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const objectWith = (part: string): string => String.raw`\{(?:[^{}"]|${part})*\}`;
-/** With up to three levels, as `ConsumedCapacity` has them. */
+/** The pattern of a JSON object with up to three levels of nesting, which is what DynamoDB's `ConsumedCapacity` has. */
 const OBJECT = objectWith(`${STRING}|${objectWith(`${STRING}|${objectWith(STRING)}`)}`);
-/** What the answer of a scan has beside its items. `jq -S` and some SDKs write these first. */
+/**
+ * The fields that the response of a DynamoDB scan has in addition to `Items`. `jq -S` and some SDKs write these first.
+ */
 const BESIDE_ITEMS = String.raw`"(?:Count|ScannedCount)"\s*:\s*\d+|"(?:ConsumedCapacity|LastEvaluatedKey|NextToken|\$metadata)"\s*:\s*(?:null|${STRING}|${OBJECT})`;
 const ITEMS = String.raw`"Items"\s*:\s*\[\s*(?:\]\s*(?:\}|,\s*(?:${BESIDE_ITEMS}))|\{\s*${STRING}\s*:\s*\{\s*"(?:[SNB]S?|[ML]|BOOL|NULL)")`;
-/** The answer of `aws dynamodb scan` or `query`, and of `kvorum export --json`. A record of the user's may have a field `Items` too. */
+/**
+ * Matches the start of a wrapper: an object whose records are in a list, as `aws dynamodb scan`, `aws dynamodb query`
+ * and `kvorum export --json` print it. The pattern is strict, because a user's own record may have a field `Items` too.
+ */
 const WRAPPER = new RegExp(
   String.raw`^\{\s*(?:(?:(?:${BESIDE_ITEMS})\s*,\s*)*${ITEMS}|"bucket"\s*:\s*"[^"]*"\s*,\s*"entries"\s*:\s*\[)`,
 );
 
-/** Undefined if the input that begins with `head` is not JSON. */
+/** Chooses the splitter from the input's first piece, `head`. Undefined if the input is not JSON. */
 export function splitterFor(head: string, isLast: boolean, onNote: (note: string) => void): JsonSplitter | undefined {
   const text = head.trimStart();
   if (WRAPPER.test(text)) return new JsonDocuments(2, onNote);
   if (/^\[\s*(?:[{\]]|$)/.test(text)) return new JsonDocuments(1, onNote);
   const [first = "", ...others] = text.split(/\n\s*/, 10).map((line) => line.trimEnd());
   const hasLines = others.some((line) => /^\{\s*".*\}$/.test(line));
-  // JSON lines may begin with a bad line.
+  // The input counts as JSON lines if later lines are objects, even though its first line is not.
   if (!first.startsWith("{"))
     return hasLines
       ? new JsonLines()
@@ -55,7 +63,10 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Only a line feed ends a line: node:readline also breaks at U+2028, which JSON texts may contain. */
+/**
+ * Splits JSON lines at line feeds only. `node:readline` is not used, because it also splits at U+2028, which JSON
+ * strings may contain.
+ */
 class JsonLines implements JsonSplitter {
   readonly isByLine = true;
   #rest = "";
@@ -71,14 +82,17 @@ class JsonLines implements JsonSplitter {
     this.#rest = isLast ? "" : (lines.pop() as string);
     for (const line of lines) {
       this.#line++;
-      // This also removes the byte order marks of files that were joined.
+      // `trim` also removes the byte order marks that concatenated files have in the middle.
       const json = line.trim();
       if (json !== "") onRecord(json, { line: this.#line, column: line.replace(/^\ufeff/, "").search(/\S/) + 1 });
     }
   }
 }
 
-/** Documents of any layout, one after the other. Records are at `recordDepth`: 0 the documents, 1 the items of arrays, 2 those of a wrapper's list. */
+/**
+ * Splits a sequence of JSON documents with any layout. `recordDepth` says what the records are: with 0 the documents
+ * themselves, with 1 the items of top-level arrays, and with 2 the items of the list in a {@link WRAPPER}.
+ */
 class JsonDocuments implements JsonSplitter {
   readonly isByLine = false;
   #depth = 0;
@@ -91,7 +105,10 @@ class JsonDocuments implements JsonSplitter {
   #recordLine = 0;
   #recordColumn = 0;
   #record = "";
-  /** The current wrapper without its records and white space. */
+  /**
+   * The text of the current top-level document, without its records and white space. It shows which list has the
+   * records, and whether a scan has further pages.
+   */
   #wrapper = "";
 
   constructor(
@@ -146,7 +163,7 @@ class JsonDocuments implements JsonSplitter {
     else if (character === '"') this.#isInString = false;
   }
 
-  /** Takes a character outside of strings, and returns whether it closes a record. */
+  /** Processes one character that is not inside a string, and returns whether it ends a record. */
   #step(character: string): boolean {
     if (this.#depth === 0) {
       if (character !== (this.recordDepth === 1 ? "[" : "{")) {

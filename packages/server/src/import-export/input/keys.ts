@@ -1,21 +1,23 @@
-/** `--key` and `--sort`: make a record's key and sort key, each from one of its fields or from several. */
+/** `--key` and `--sort`: builds a record's key and sort key, each from one or several of its fields. */
 import { JSON_TYPE } from "../content-types.js";
 import type { ImportEntry } from "../entry.js";
 import { keyNamesProblem } from "@kvorum/core/checks";
 
-/** `--key a,b` names two fields, unless the record has one of that very name. */
+/**
+ * The field names in the values of `--key`. `--key a,b` names two fields, unless the record has one field named `a,b`.
+ */
 export function keyFields(given: readonly string[], has: (name: string) => boolean): string[] {
   return given.flatMap((name) => (has(name) ? [name] : name.split(",").map((part) => part.trim())));
 }
 
-/** For messages. */
+/** The start of a message about the options that name the key's fields: with `--sort` only if that was given. */
 export function optionsNaming(sort: readonly string[]): string {
   return sort.length === 0 ? "--key names" : "--key and --sort name";
 }
 
 /**
- * The entry whose value is the whole record, or why the record gives no entry. The first `keyCount` parts are those of the key, and any others those of the
- * sort key.
+ * Makes the entry that stores a whole record, or returns why its key is invalid. The first `keyCount` of `parts` form
+ * the key, and any others the sort key.
  */
 export function recordEntry(parts: readonly string[], keyCount: number, json: string): ImportEntry | string {
   const key = joined(parts.slice(0, keyCount));
@@ -25,7 +27,10 @@ export function recordEntry(parts: readonly string[], keyCount: number, json: st
   return keyNamesProblem(entry) ?? entry;
 }
 
-/** All parts but the last have `/` and `%` escaped, because ("a/b", "c") and ("a", "b/c") must not become one key. */
+/**
+ * Joins the parts of a key with `/`. All parts but the last have `/` and `%` escaped, because ("a/b", "c") and ("a",
+ * "b/c") must not become the same key.
+ */
 function joined(parts: readonly string[]): string {
   return parts
     .map((part, at) => (at === parts.length - 1 ? part : part.replace(/[%/]/g, encodeURIComponent)))

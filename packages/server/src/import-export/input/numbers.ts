@@ -2,7 +2,10 @@
 
 export type DecimalMark = "." | ",";
 
-/** A spreadsheet may write the minus sign U+2212, and separate thousands by any space or by an apostrophe. */
+/**
+ * Builds the pattern of a number with this decimal mark and these thousands separators. It also accepts the minus sign
+ * U+2212, which spreadsheets may write.
+ */
 const patternOf = (mark: string, groups: string): RegExp =>
   new RegExp(`^([-+\u2212]?)(?=${mark}?\\d)(\\d*${groups})(?:${mark}(\\d*))?(e[-+]?\\d+)?$`, "i");
 const PLAIN = patternOf("\\.", "");
@@ -10,10 +13,13 @@ const PATTERNS = {
   ".": patternOf("\\.", "|[1-9]\\d{0,2}(?:[,\\s'\u2019]\\d{3})+"),
   ",": patternOf(",", "|[1-9]\\d{0,2}(?:[.\\s'\u2019]\\d{3})+"),
 };
-/** A thousand in the countries whose spreadsheets separate cells by semicolons. */
+/**
+ * Matches a number such as `1.234`. In the countries whose spreadsheets separate cells by semicolons, that dot
+ * separates thousands.
+ */
 const AMBIGUOUS = /^\D?[1-9]\d{0,2}\.\d{3}$/;
 
-/** Returns the number as JSON text, or else what is wrong with the cell, as the end of a sentence. */
+/** Returns the cell as a JSON number, or what is wrong with it, worded to continue a sentence about the cell. */
 export function numberOf(
   cell: string,
   decimal: DecimalMark | undefined,

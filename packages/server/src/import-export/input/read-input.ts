@@ -1,4 +1,7 @@
-/** The one reader of `import`. It recognises packing and format by the content, so a file and stdin are read alike. */
+/**
+ * Reads the input of `kvorum import`. It recognizes the compression and the format by the content, so a file and stdin
+ * are read alike.
+ */
 import type { SourceItem } from "../entry.js";
 import { InputError, RECORD_CHARS_MAX } from "./input-error.js";
 import { JsonReader } from "./json-reader.js";
@@ -9,22 +12,27 @@ import { textsOf } from "./texts.js";
 export interface InputOptions extends TypedColumns {
   /** The fields that make up a record's key. Without any, records have the fields `key` and `value`. */
   readonly key?: readonly string[] | undefined;
-  /** Those that make up its sort key. */
+  /** The fields that make up a record's sort key. */
   readonly sort?: readonly string[] | undefined;
   readonly encoding?: string | undefined;
-  /** Gets what the user should know about the input, as the end of a sentence that begins with its name. */
+  /** Receives warnings about the input, each worded to continue a sentence that begins with the input's name. */
   readonly onNote?: (note: string) => void;
-  /** Smaller sizes, for tests. */
+  /** The size of the input's first piece. Tests lower it, as they do `recordCharsMax`. */
   readonly headBytes?: number;
   readonly recordCharsMax?: number;
 }
 
-/** An input that begins with so many bad records and no good one has the wrong form, and naming each would not help. */
+/**
+ * If the first piece has at least this many invalid records and no valid one, the input is refused as a whole. It has
+ * the wrong format, and listing each record would not help.
+ */
 const BAD_RECORDS_MAX = 20;
 
 /**
- * Gives the items piece by piece. The progress of all items together is the size of `source`.
- * @throws InputError instead of the piece that shows the problem. The first piece is the whole of most inputs.
+ * Yields the input's items, one array for each piece. The `progress` of all items adds up to the number of bytes in
+ * `source`.
+ * @throws InputError in place of the piece that has the problem. Most inputs fit into the first piece, so nothing of
+ * them is stored then.
  */
 export async function* readInput(
   source: AsyncIterable<Buffer>,
@@ -67,7 +75,10 @@ export async function* readInput(
   }
 }
 
-/** Their author probably expects 9 before 10. */
+/**
+ * Warns about numeric sort keys of different lengths. They sort as text, while their author probably expects 9 before
+ * 10.
+ */
 function noteNumbers(items: readonly SourceItem[], onNote: (note: string) => void): void {
   const numbers = items.flatMap(({ entry }) => /^\d+$/.exec(entry?.sort ?? "") ?? []);
   const [first = ""] = numbers;

@@ -1,4 +1,7 @@
-/** Reads a whole input once before the import begins, so that a bad cell or letter near its end does not leave a part of it stored. */
+/**
+ * Validates a whole input before the import begins, so that a bad cell or character near its end does not leave a part
+ * of it stored.
+ */
 import { createReadStream } from "node:fs";
 import { mkdtemp, open, rm, type FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,8 +13,8 @@ import { readInput, type InputOptions } from "./read-input.js";
 import { textsOf } from "./texts.js";
 
 /**
- * Like {@link readInput}, but throws each InputError before the first piece. `file` is the source's path if that is a regular
- * file. Any other source is copied to a temporary file.
+ * Like {@link readInput}, but throws any InputError before it yields the first piece. `file` is the source's path if
+ * that is a regular file. Any other source is copied to a temporary file, to be read a second time.
  */
 export async function* readTwice(
   source: Readable,
@@ -39,7 +42,10 @@ export async function* readTwice(
   }
 }
 
-/** Like {@link readInput} for a regular file, but first checks that all of it has the encoding, which costs little. */
+/**
+ * Like {@link readInput} for a regular file, but first checks that the whole file is valid in its text encoding, which
+ * is cheap.
+ */
 export async function* readChecked(
   source: Readable,
   options: InputOptions,
@@ -50,7 +56,10 @@ export async function* readChecked(
   yield* readInput(source, options);
 }
 
-/** The open file stays usable without its name, so it goes away even if the process is killed. */
+/**
+ * Opens a temporary file and deletes its name at once. The open file stays usable, and the system frees it even if the
+ * process is killed.
+ */
 async function temporaryFile(): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-import-"));
   try {

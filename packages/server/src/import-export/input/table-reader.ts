@@ -1,4 +1,7 @@
-/** Makes entries of the rows of CSV and TSV. The header is the first row that has the key's column, which also shows the delimiter. */
+/**
+ * Turns the rows of CSV and TSV into import entries. The header is the first row that has the key's column, and finding
+ * it also determines the delimiter.
+ */
 import Papa from "papaparse";
 import { plural } from "../../terminal/output.js";
 import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
@@ -8,18 +11,26 @@ import { InputError, namesOf } from "./input-error.js";
 import { keyFields, optionsNaming, recordEntry } from "./keys.js";
 import { numberOf, type DecimalMark } from "./numbers.js";
 
-/** Those with a space come first: where both fit the header, spaces before cells are only layout. */
+/**
+ * The delimiters to try. Those with a space come first: if the header has a space after each comma, the spaces before
+ * cells are only layout.
+ */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
-/** Titles and notes may stand above the header. */
+/** How many rows are searched for the header, since titles and notes may stand above it. */
 const HEADER_ROWS_MAX = 30;
-/** What spreadsheets and reports call a row of sums. It may also be a real key, so the row is stored, with a warning. */
+/**
+ * The labels that spreadsheets and reports give a row of totals. Such a label may also be a real key, so the row is
+ * stored, with a warning.
+ */
 const TOTALS =
   /^(?:(?:.* )?(?:sub-?)?totals?|sum|(?:gesamt|zwischen)?summe|gesamt(?:ergebnis)?|total g[eé]n[eé]ral|totale|totaal|somme|suma)(?: \(.*\))? ?:?$/i;
 const TOTALS_NOTED_MAX = 5;
 
 export interface TypedColumns {
   readonly numeric?: readonly string[] | undefined;
-  /** Without it, a cell has no thousands separators, and its decimal mark is a point. */
+  /**
+   * The decimal mark of numeric columns. Without it, the mark is a point, and thousands separators are not accepted.
+   */
   readonly decimal?: DecimalMark | undefined;
   readonly boolean?: readonly string[] | undefined;
 }
@@ -28,7 +39,7 @@ type Row = readonly string[];
 
 interface Header {
   readonly delimiter: string;
-  /** How many rows stand above it. */
+  /** The number of rows above the header. */
   readonly at: number;
   readonly names: Row;
 }
@@ -36,10 +47,13 @@ interface Header {
 export class TableReader {
   readonly #newline: "\n" | "\r";
   readonly #header: Header;
-  /** Those of the key, and then those of the sort key. */
+  /** The indexes of the columns that form the key, followed by those of the sort key. */
   readonly #keyColumns: readonly number[];
   readonly #keyCount: number;
-  /** `"name":` for each column; with Kvorum's own columns, the name of the field. */
+  /**
+   * A label for each column. With `--key`, it is the column's name as JSON, `"name":`. Without, it is the field of an
+   * export's line that the column supplies, such as `value`.
+   */
   readonly #labels: Row;
   readonly #types = new Map<number, "numeric" | "boolean">();
   #totalsNoted = 0;
@@ -47,7 +61,7 @@ export class TableReader {
   #line = 1;
   #rest = "";
 
-  /** @throws InputError if `head` has no header that fits. */
+  /** Finds the header in `head`, the input's first piece. @throws InputError if no row has the needed columns */
   constructor(
     head: string,
     readonly key: readonly string[],
@@ -89,7 +103,7 @@ export class TableReader {
     const input = space === undefined ? this.#rest + text : withoutSpaces(this.#rest + text, delimiter);
     const { data, errors, meta } = this.#parse(input, delimiter, isLast);
     this.#rest = isLast ? "" : input.slice(meta.cursor);
-    // An error in the row that the next piece continues may be none.
+    // Ignore an error in the last, incomplete row: the next piece may complete it.
     const broken = errors.find(({ row = 0 }) => row < data.length && this.#rows + row >= this.#header.at);
     const items: SourceItem[] = [];
     for (const [at, row] of data.entries()) {
@@ -98,7 +112,7 @@ export class TableReader {
         throw new InputError(`has a quotation mark in line ${line} that is not closed, or not doubled within its cell`);
       }
       for (const cell of row) if (cell.includes(this.#newline)) this.#line += cell.split(this.#newline).length - 1;
-      // Rows are split at line feeds, so that a file may mix both kinds of line end.
+      // Rows are split at line feeds, and a carriage return is removed here, so that a file may mix LF and CRLF.
       if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
       if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
       const entry = this.#entryOf(row, line);
@@ -108,7 +122,7 @@ export class TableReader {
     return items;
   }
 
-  /** The label stands in the first column, or in one of the key's. */
+  /** Warns about a row that looks like totals: its label is in the first column, or in one of the key's columns. */
   #noteTotals(row: Row, line: number): void {
     const isLabel = (cell: string, at: number): boolean =>
       (at === 0 || (this.key.length > 0 && this.#keyColumns.includes(at))) &&
@@ -121,7 +135,7 @@ export class TableReader {
     );
   }
 
-  /** Files that were joined repeat it. */
+  /** Whether a row repeats the header, as happens when files were concatenated. */
   #isHeader(row: Row): boolean {
     return this.#header.names.every((name, at) => name === (row[at] ?? "").trim());
   }
@@ -144,13 +158,17 @@ export class TableReader {
       const cell = row[at] as string;
       if (names[at] === "") continue;
       if (!this.#types.has(at)) json += `,${this.#labels[at]}${JSON.stringify(cell)}`;
-      // An empty cell gives no field, which an increment counts as 0.
+      // An empty numeric or boolean cell gives no field. A later increment counts a missing field as 0.
       else if (!isBlank(cell)) json += `,${this.#labels[at]}${this.#valueIn(cell, at, line)}`;
     }
     return recordEntry(parts, this.#keyCount, `{${json.slice(1)}}`);
   }
 
-  /** @throws InputError, because the whole column may be text, or have another decimal mark. */
+  /**
+   * Converts a cell of a numeric or boolean column to JSON.
+   * @throws InputError for an invalid cell. That stops the import, because the whole column may be text, or have
+   * another decimal mark.
+   */
   #valueIn(cell: string, column: number, line: number): string {
     const { names, delimiter } = this.#header;
     const isBoolean = this.#types.get(column) === "boolean";
@@ -188,7 +206,8 @@ export class TableReader {
     );
     const widest = rows.toSorted((a, b) => b.names.length - a.names.length || a.at - b.at);
     const fitting = widest.filter(({ names }) => !this.#columnsIn(names).includes(-1));
-    // A row of data may have the column's name as a cell, and a title may be that name alone.
+    // Prefer the first fitting row with several columns: a later row of data may have the column's name as a cell, and
+    // a title above the header may be that name alone.
     const first = Math.min(...fitting.filter(({ names }) => names.length > 1).map(({ at }) => at));
     const header = fitting.find(({ at }) => at === first) ?? fitting[0];
     if (header !== undefined) return header;
@@ -200,7 +219,7 @@ export class TableReader {
     );
   }
 
-  /** The places of the columns that are needed; -1 for one that is missing. */
+  /** The indexes in `names` of the columns that the import needs; -1 for one that is missing. */
   #columnsIn(names: Row, given: Row = [...this.key, ...this.sort]): number[] {
     const placeOf = (wanted: string): number => placeIn(names, wanted);
     return (this.key.length === 0 ? ["key", "value"] : keyFields(given, (name) => placeOf(name) >= 0)).map(placeOf);
@@ -214,7 +233,7 @@ export class TableReader {
   }
 }
 
-/** -1 if there is no such column. Case matters only if the header has both spellings. */
+/** The index of a column by its name, or -1. Case is ignored unless a column matches exactly. */
 function placeIn(names: Row, wanted: string): number {
   return names.includes(wanted)
     ? names.indexOf(wanted)

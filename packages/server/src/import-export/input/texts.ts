@@ -1,4 +1,4 @@
-/** The text of an input, piece by piece. */
+/** Decodes an input's bytes to text, piece by piece. */
 import { TextDecoder } from "node:util";
 import { utf16Of } from "../../config/typed-text.js";
 import { piecesOf } from "./bytes.js";
@@ -9,7 +9,10 @@ export interface TextPiece {
   readonly isLast: boolean;
 }
 
-/** @throws InputError for bytes that are not in the encoding. A guess at the right one could store wrong letters. */
+/**
+ * Yields the input as text. UTF-16 is detected, and anything else is read in `encoding`.
+ * @throws InputError for bytes that are invalid in that encoding. Guessing another one could store wrong characters.
+ */
 export async function* textsOf(
   source: AsyncIterable<Buffer>,
   encoding = "utf-8",

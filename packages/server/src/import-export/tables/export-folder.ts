@@ -1,4 +1,7 @@
-/** The folder of a DynamoDB export: gzipped lines below `data/`, and two manifests that list and count them. */
+/**
+ * Reads and writes the directory of a DynamoDB export: gzipped JSON lines below `data/`, and two manifests that list
+ * the files and count the items.
+ */
 import { createHash, randomBytes } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { mkdir, readdir, readFile, stat, writeFile } from "node:fs/promises";
@@ -10,7 +13,10 @@ import { InputError } from "../input/input-error.js";
 
 const SUMMARY = "manifest-summary.json";
 const FILES = "manifest-files.json";
-/** Not a hidden one: macOS puts `._NAME` beside each file in archives and on foreign disks. */
+/**
+ * The names of data files. Hidden files are excluded, because macOS puts a `._NAME` beside each file in archives and on
+ * other file systems.
+ */
 const DATA_FILE = /^[^.].*\.json(\.gz)?$/;
 
 interface Listed {
@@ -20,8 +26,8 @@ interface Listed {
 }
 
 /**
- * The files with the items. With manifests, those are the ones that they list, and all are checked first. The export
- * may lie deeper, as in a copy of its S3 bucket.
+ * Finds the files with an export's items. If there are manifests, it returns the files that they list, after verifying
+ * their checksums. The export may lie in a subdirectory, as in a copy of its S3 bucket.
  * @throws InputError
  */
 export async function dataFilesIn(folder: string): Promise<string[]> {
@@ -32,7 +38,8 @@ export async function dataFilesIn(folder: string): Promise<string[]> {
   if (paths.some((path) => basename(path) === SUMMARY)) throw new InputError(`lacks ${FILES}: copy the whole export`);
   const files = paths.filter((path) => DATA_FILE.test(basename(path)));
   if (files.length === 0) throw new InputError(`has neither ${FILES} nor files that end in .json or .json.gz`);
-  // Even a gzip file without items has a header. One without any byte would be read as an empty text.
+  // An empty `.gz` file was truncated, because even a gzip file without items has a header. It would otherwise be read
+  // as an empty text.
   for (const file of files)
     if (file.endsWith(".gz") && (await stat(file)).size === 0)
       throw new InputError(`has a ${relative(folder, file)} that is cut off: it is empty`);
@@ -75,7 +82,10 @@ function listedIn(line: string): Listed {
   }
 }
 
-/** Writes the manifests last, so a folder that has them is complete. `countOf` tells how many items the lines were. */
+/**
+ * Writes an export into `folder`. The manifests come last, so a directory that has them is complete. `countOf` is
+ * called after `lines` has ended, and returns the number of items.
+ */
 export async function writeExport(folder: string, lines: AsyncIterable<string>, countOf: () => number): Promise<void> {
   const startTime = new Date().toISOString();
   const key = `data/${randomBytes(13).toString("hex")}.json.gz`;

@@ -1,4 +1,7 @@
-/** Finds DynamoDB's items in an input: lines of an export, bare items, or the answer of a scan. The node checks their values. */
+/**
+ * Finds DynamoDB items in an input: lines of an export, bare items, or the response of a scan. Their values are
+ * validated later, by the node.
+ */
 import { nestingProblem, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
 import { attributesOf } from "../input/dynamodb.js";
 import { InputError } from "../input/input-error.js";
@@ -6,20 +9,23 @@ import { isObject } from "../input/json-parts.js";
 import { splitterFor, type JsonSplitter } from "../input/json-splitters.js";
 import { textsOf } from "../input/texts.js";
 
-/** `json` is the item, unless there is a `problem`. */
+/** One record of the input. `json` is the item's text, unless `problem` says why the record is not an item. */
 export interface InputItem {
   readonly line: number;
   readonly json: string;
   readonly problem?: string;
-  /** It is JSON, but not in DynamoDB's form. */
+  /** Set if the record is valid JSON, but not in DynamoDB's typed form. */
   readonly isOtherJson?: true;
 }
 
-/** More than the JSON of any item of 400 KB, and it fits into a request. */
+/**
+ * The longest item that is sent to the node. It is more than the JSON of any item within DynamoDB's 400 KB, and still
+ * fits into a request.
+ */
 const ITEM_CHARS_MAX = 4 * 1024 * 1024;
 const NO_ITEM = 'is not a DynamoDB item, such as {"Item":{"id":{"S":"a"}}}';
 
-/** Gives the items piece by piece. @throws InputError instead of the piece that shows the problem */
+/** Yields the input's items, one array for each piece. @throws InputError in place of the piece that has the problem */
 export async function* readItems(
   source: AsyncIterable<Buffer>,
   onNote: (note: string) => void,

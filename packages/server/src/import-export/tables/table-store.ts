@@ -1,4 +1,7 @@
-/** The items of one table, over HTTP. Storing an item again changes nothing, so requests are simply repeated. */
+/**
+ * Reads and writes the items of one DynamoDB table in bulk, over HTTP. Storing an item again changes nothing, so failed
+ * requests are simply retried.
+ */
 import type { KvorumApi } from "../../rest-client/api.js";
 import { CliError } from "../../terminal/exit.js";
 import { ConnectionError } from "../../rest-client/connection-error.js";
@@ -13,14 +16,17 @@ export interface Refused {
   readonly reason: string;
 }
 
-/** Of one request. With one more item of any size, it is still below the limit for a batch. */
+/**
+ * A batch is sent when it has this many items or characters. Even with a last item of the largest size, it stays below
+ * the server's limit for a batch.
+ */
 const BATCH_ITEMS = 500;
 const BATCH_CHARS = 1024 * 1024;
 
 export class TableStore {
   retries = 0;
   readonly #path: string;
-  /** Its id before the first request. Undefined if the token may not see the members. */
+  /** The cluster's id, read before the first request. It resolves to undefined if the token may not see the members. */
   #cluster: Promise<string | undefined> | undefined;
 
   constructor(
@@ -30,7 +36,10 @@ export class TableStore {
     this.#path = `/v1/tables/${segment(name)}`;
   }
 
-  /** What has the name. An import needs no right to list, so a bucket beside the table counts only if the token sees it. */
+  /**
+   * Whether the name belongs to a table, a bucket, or both. An import needs no permission to list buckets, so a bucket
+   * with a table's name counts only if the token can see it.
+   */
   async named(): Promise<"table" | "bucket" | "both"> {
     const unlessUnreachable = (error: unknown): void => {
       if (!(error instanceof CliError)) throw error;
@@ -40,12 +49,15 @@ export class TableStore {
     return table.hasNamesake === true ? "both" : "table";
   }
 
-  /** `items` are JSON texts. */
+  /** Stores a batch of items, given as JSON texts. Returns those that the node has refused. */
   put(items: readonly string[]): Promise<readonly Refused[]> {
     return this.#persist(() => this.#post("items", `{"items":[${items.join()}]}`));
   }
 
-  /** `writes` are the JSON texts of those in a `TableWrites`. */
+  /**
+   * Applies a batch of a restore's writes, each the JSON text of an element of `TableWrites`. Returns those that the
+   * node has refused.
+   */
   restore(writes: readonly string[], ifAbsent: boolean): Promise<readonly Refused[]> {
     return this.#persist(() => this.#post("restore", `{"writes":[${writes.join()}],"ifAbsent":${ifAbsent}}`));
   }
@@ -61,7 +73,11 @@ export class TableStore {
     await this.refuseOtherCluster();
   }
 
-  /** A restored cluster has the table too, but not the items stored since its backup. @throws CliError */
+  /**
+   * Checks that the cluster was not replaced during the command. A restored cluster has the table too, but lacks the
+   * items stored since its backup.
+   * @throws CliError
+   */
   async refuseOtherCluster(): Promise<void> {
     await refuseOtherCluster(this.api, await this.#cluster);
   }
