@@ -1,5 +1,6 @@
 /**
- * Who resolved which conflicts: the last decisions in the whole cluster, stored in one document (docs/guide/console.md).
+ * Who resolved which conflicts: the latest resolutions (*decisions*) in the whole cluster, stored in one document
+ * (docs/guide/console.md).
  */
 import { limits } from "@kvorum/core";
 import { z } from "zod";
@@ -26,9 +27,9 @@ export interface Resolution {
   /** When it was made, in milliseconds since the epoch. */
   readonly at: number;
   readonly by: string | null;
-  /** Null if the rule was applied to all buckets. */
+  /** The bucket of the resolved keys; null if a rule was applied to all buckets. */
   readonly bucket: string | null;
-  /** Null if a rule resolved many keys. */
+  /** The resolved key; null if a rule resolved many keys. */
   readonly key: string | null;
   /** The sort key, if the resolved key is an item of an ordered bucket. */
   readonly sort?: string | undefined;

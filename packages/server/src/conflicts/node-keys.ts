@@ -49,7 +49,7 @@ export interface ReadKey extends Pick<Got, "merging"> {
   /** The versions, without expired ones but with deletes. */
   readonly state: KeyState;
   readonly body: Uint8Array;
-  /** Covers everything in `state`; empty for a key that was never written. */
+  /** The causal context that covers everything in `state`; empty for a key that was never written. */
   readonly context: Uint8Array;
 }
 
@@ -86,7 +86,7 @@ export interface KeyWrite {
    * rejects all other writes.
    */
   readonly isOfTable?: boolean;
-  /** The change record. Without one the coordinator makes it, if it can. */
+  /** The change record, which says what the write changes. Without one, the coordinator computes it if it can. */
   readonly changes?: Uint8Array | undefined;
   readonly document?: PutCommand["document"];
 }

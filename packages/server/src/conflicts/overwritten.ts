@@ -10,7 +10,7 @@ import { shownVersion } from "./decision-writes.js";
 import type { Name, NodeKeys } from "./node-keys.js";
 import { resolve, type Resolved } from "./resolve.js";
 
-/** The version is not kept any more, or never was. */
+/** Thrown if the version to restore is not in the key's history, because it is no longer kept or never was. */
 export class UnknownVersion extends Error {
   override readonly name = "UnknownVersion";
 }

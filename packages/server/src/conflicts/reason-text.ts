@@ -86,7 +86,10 @@ function detailOf(versions: readonly Sibling[]): string {
   return `${capital(name(second))} ${did} ${gap} ${name(first)}, and had not seen its change.`;
 }
 
-/** The writer's name. If it is unknown, or several versions have the same writer, the version's letter says who is meant. */
+/**
+ * How a sentence refers to a version's writer: by name, or by the version's letter (A, B, …) if the name is unknown or
+ * several versions share it.
+ */
 function nameOf(versions: readonly Sibling[], at: number): string {
   const writer = versions[at]?.origin.writer;
   const isOnlyOne = versions.filter(({ origin }) => origin.writer === writer).length === 1;

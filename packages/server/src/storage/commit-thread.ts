@@ -129,9 +129,10 @@ export class CommitThread {
     await worker?.terminate();
   }
 
-  /** If the thread cannot start or ends, the thread pool does all further commits. */
+  /** Starts the thread. If it cannot start, or ends later, the thread pool does all further commits. */
   #start(): void {
-    // In some versions, a thread of Deno cannot use the descriptors of another, and Bun cannot end a thread that waits.
+    // Deno and Bun get no thread. In some versions, a thread of Deno cannot use another's file descriptors, and Bun
+    // cannot end a thread that is waiting.
     if ("deno" in process.versions || "bun" in process.versions) return;
     try {
       const shared: Shared = {
@@ -155,7 +156,8 @@ export class CommitThread {
         .on("exit", this.#lost);
       this.#worker.unref();
     } catch {
-      // The process may have no permission for threads, or no memory for one.
+      // The process may have no permission to start threads, or no memory for one. The thread pool then does the
+      // commits.
     }
   }
 

@@ -53,7 +53,7 @@ export class Group {
     return this.#writes.size === 0 ? undefined : this.#writes.get(textOf(key));
   }
 
-  /** Calls back for all batches, in the order in which they were applied. */
+  /** Reports the commit's result to all batches of the group, in the order in which they were applied. */
   settle(error: StorageError | undefined): void {
     for (const done of this.#callbacks) done(error);
   }

@@ -23,13 +23,13 @@ export interface LogStorageOptions {
   /** The folder for the log's files. It is created if it does not exist. */
   readonly path: string;
   readonly primitives: Primitives;
-  /** See {@link LogOptions.opensWhenFull}. */
+  /** Whether the log opens even on a full disk (see {@link LogOptions.opensWhenFull}). */
   readonly opensWhenFull?: boolean;
   /** Sizes that replace the defaults: those that follow from the node's memory budget, and smaller ones in tests. */
   readonly sizes?: Partial<
     Pick<LogOptions, "segmentBytes" | "cacheBytes" | "orderBytes" | "spaceTarget" | "reserveBytes">
   >;
-  /** See {@link NodeDisk}. */
+  /** Called when the log has truncated one of its files (see {@link NodeDisk}). */
   readonly onTruncated?: () => void;
 }
 

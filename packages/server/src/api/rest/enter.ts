@@ -41,7 +41,7 @@ const OWN_HEADERS = new Map(
     .map((name) => [name.toLowerCase(), name]),
 );
 
-/** Runs `step` like {@link begin}, if the request is allowed. */
+/** Like {@link begin}, which queues the request, but runs `step` only if the request passes the checks of this file. */
 export function enter(
   api: RestContext,
   entry: RouteFacts,

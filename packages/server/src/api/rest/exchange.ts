@@ -72,7 +72,7 @@ export interface RestContext extends HttpContext {
   readonly updateAttempts: UpdateAttempts;
   readonly saves: Saves;
   readonly events: { open(exchange: Exchange): void };
-  /** Undefined if the storage engine cannot be backed up while it runs. */
+  /** Takes the snapshots for backups. Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;
   readonly tables?: Tables | undefined;
   readonly linkTransport?: LinkTransport | undefined;

@@ -115,8 +115,8 @@ export class Registry {
   }
 
   /**
-   * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
-   * may run several times. It may throw to refuse, or return its argument to change nothing.
+   * Applies `edit` to the current definition and tags of the table `name`, and resolves when all members that are up
+   * know the result. `edit` may run several times. It may throw to refuse, or return its argument to change nothing.
    */
   async change(
     name: string,
@@ -281,7 +281,10 @@ export class Registry {
     return { ...next, table: { ...table, revision } };
   }
 
-  /** Publishes what another node has decided, if this one has not heard of it: that node may have died in between. */
+  /**
+   * Publishes the register's entry if this node's catalog does not have it yet. The member that decided the change may
+   * have died before it could publish it.
+   */
   async #finish(name: string, entry: CatalogEntry): Promise<void> {
     const { table } = entry;
     const known = this.#options.catalog.allNamed(name);

@@ -6,7 +6,7 @@ import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "./limits.js";
 import { itemTooLarge, nestedTooDeeply } from "./values/read.js";
 
 export const ITEMS_EXTENT: Extent = {
-  // Each level of an item takes two of JSON, and the request's members a few more.
+  // Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the request's own fields add a few more.
   levels: 4 * NESTING_LEVELS_MAX,
   // The limit for the fields of one object. An item's size limit leaves no room for more distinct names, and no other
   // map in a request is nearly as large.

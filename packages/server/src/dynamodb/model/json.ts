@@ -39,11 +39,17 @@ export function asObject(json: unknown): JsonObject {
   return json as JsonObject;
 }
 
-/** `object[name]` for a name that a user chose: `constructor` must not find what every object inherits. */
+/**
+ * Like `object[name]`, for a name that a user chose. It finds only own properties, so `constructor` does not give what
+ * every object inherits.
+ */
 export const own = <T>(object: Readonly<Record<string, T>>, name: string): T | undefined =>
   Object.hasOwn(object, name) ? object[name] : undefined;
 
-/** `object[name] = value` for a name that a user chose: `__proto__` must not replace the prototype. */
+/**
+ * Like `object[name] = value`, for a name that a user chose. `__proto__` becomes an ordinary property, and does not
+ * replace the prototype.
+ */
 export function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
   if (name !== "__proto__") object[name] = value;
   else Object.defineProperty(object, name, { value, enumerable: true, writable: true, configurable: true });

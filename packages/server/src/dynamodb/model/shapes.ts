@@ -65,7 +65,7 @@ export class ShapeCheck {
     if (max !== undefined && actual > max) this.violated(json, atMost(measure, max), isTerse);
   }
 
-  /** Reads an element of a list (counted from 1) or of a map. */
+  /** Reads an element of a list or a map. `place` is its key, or its index counted from 1 as in Amazon's messages. */
   element<T>(shape: Shape<T>, json: unknown, place: string | number): T {
     if (++this.#elements > ELEMENTS_MAX)
       throw invalid(`The lists and maps of the request have more than ${ELEMENTS_MAX} elements`);
@@ -75,7 +75,7 @@ export class ShapeCheck {
     else value = shape.read(json, this);
     this.path.pop();
     this.path.pop();
-    // After a violation, `readRequest` throws and the value is not used.
+    // The cast is safe: `value` is undefined only after a violation, and `readRequest` then throws before it is used.
     return value as T;
   }
 }

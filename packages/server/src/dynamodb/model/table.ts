@@ -5,7 +5,7 @@ export interface Table {
   readonly name: string;
   /** The table's ID, a UUID. A table that is created again under the same name has another ID and another bucket. */
   readonly id: string;
-  /** The ordered bucket that holds its items. */
+  /** The ordered bucket that holds the table's items. */
   readonly bucket: string;
   readonly createdAtMs: number;
   /**

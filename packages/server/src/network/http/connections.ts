@@ -113,7 +113,9 @@ export class Connections {
     return this.#open.get(socket);
   }
 
-  /** How many connections of one kind fit, if there are no others. */
+  /**
+   * How many connections of this kind fit into the limits on connections and on their memory, if there are no others.
+   */
   roomFor(kind: "request" | "stream" | "websocket"): number {
     const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
     const bytes = CONNECTION_BYTES + (kind === "websocket" ? 0 : httpHeaderBytesMax);

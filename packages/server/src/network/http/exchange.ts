@@ -20,7 +20,7 @@ import { Reservation } from "./room.js";
 export interface Arrival {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** The request's name in the metrics; undefined if it is not measured. */
+  /** The operation's name in the metrics; undefined if the request is not counted there, like a health check. */
   readonly operation: Operation | undefined;
   /**
    * Whether the request is for a single key. Such requests begin and get their responses in groups (request-groups.ts).

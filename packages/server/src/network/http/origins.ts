@@ -84,7 +84,8 @@ export class Origins {
     if (this.#corsOrigins.has(origin)) return undefined;
     const site = headers["sec-fetch-site"];
     if (site === undefined || site === "same-origin") {
-      // The console's scripts are no secret, and browsers load them with an `Origin`.
+      // A page is allowed if this node has served it. So is any request for the console's scripts, which are no secret,
+      // and which browsers load with an `Origin`.
       if (isOwn(origin, host) || route.startsWith("/assets/")) return undefined;
       // The origin differs from `Host`, but a proxy may have replaced `Host`, so the page may still be the node's own
       // console. The browser confirms that with `Sec-Fetch-Site`, but only over HTTPS and on loopback. Elsewhere the
@@ -153,8 +154,8 @@ export class Origins {
   }
 
   /**
-   * Browsers send no `Origin` with simple GETs. These change nothing but cost work, so those from other sites are
-   * refused too, unless the user followed a link on the same site.
+   * Checks a request without `Origin`, which browsers omit from simple GETs. These change nothing but cost work, so
+   * those from other sites are rejected too, unless the user followed a link on the same site.
    */
   #refusalOfSite(headers: IncomingHttpHeaders): string | undefined {
     const site = headers["sec-fetch-site"];

@@ -22,7 +22,7 @@ import { responseToUpgrade, takesUpgrade } from "./upgrades.js";
 export interface HttpServerOptions {
   readonly clock: Clock;
   readonly metrics: HttpContext["metrics"];
-  /** Limits that differ from those of the core. */
+  /** Overrides for the default limits. */
   readonly limits?: Partial<HttpLimits>;
   readonly log?: Log;
   readonly faults?: Faults;

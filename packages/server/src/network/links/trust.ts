@@ -12,7 +12,8 @@ interface NativeContext {
 export function trustFor(url: URL, ca: string | undefined): Trust {
   const trust: Trust = {
     rejectUnauthorized: true,
-    // In a tunnel to an IP address, Node.js would compare the certificate with the name of the proxy.
+    // The host is named explicitly, because in a proxy's tunnel to an IP address, Node.js would compare the certificate
+    // with the name of the proxy.
     checkServerIdentity: (_host, certificate) => checkServerIdentity(hostOf(url), certificate),
   };
   if (ca === undefined) return trust;

@@ -23,7 +23,7 @@ export function headerOf(bytes: Buffer): FrameHeader | undefined {
   };
 }
 
-/** Encodes a frame whose header states `protocol`. */
+/** Encodes a frame whose header states the protocol version `protocol`, so that a peer of that release can read it. */
 export function frameIn(protocol: number, text: TextCodec, message: Hello | Refused): Uint8Array {
   const writer = new Writer(text);
   encodeFrame(allMessages, writer, NO_CLUSTER, { requestId: 0, deadlineMs: 0, message });

@@ -6,8 +6,8 @@ const REQUEST = /^(GET|HEAD|PUT|POST|DELETE|OPTIONS|PATCH) [/*h]/;
 const LONGEST_METHOD = 9;
 
 /**
- * `first`: the first bytes on a connection. `http`: the address at which this node serves HTTP, empty if it is not known.
- * Returns undefined if the bytes are no HTTP request.
+ * The HTTP response to send if `first`, the first bytes on a connection, begin an HTTP request; otherwise undefined.
+ * `http` is the address at which this node serves HTTP, or empty if that is not known.
  */
 export function answerToHttp(first: Uint8Array, http: string): string | undefined {
   const [, method] = REQUEST.exec(Buffer.from(first.subarray(0, LONGEST_METHOD)).toString("latin1")) ?? [];

@@ -113,10 +113,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS }, (socket) =>
       this.#accept(socket),
     );
-    // `maxConnections` below is a little higher than the limit: some connections above the limit are accepted, to tell
-    // the client why it is refused. The system refuses all further ones.
     if (this.#options.tls !== undefined) secureServer(server, this.#options.tls, this.#obstacles);
     server.on("connection", requestQueue.accepted);
+    // Some connections above the limit are accepted, to tell the client why it is refused. Further ones are dropped.
     server.maxConnections = this.#limits.peerConnectionsMax + REFUSALS_AT_ONCE;
     this.#server = server;
     return new Promise((resolve, reject) => {

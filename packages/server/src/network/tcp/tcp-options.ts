@@ -41,14 +41,17 @@ export interface PeerTls extends TlsForServer {
 }
 
 export interface TcpNetworkOptions {
-  /** Undefined for connections without TLS. */
+  /** This node's TLS settings; undefined for connections without TLS. */
   readonly tls?: PeerTls | undefined;
   readonly text: TextCodec;
-  /** If it returns false, the address counts as unreachable, and no connection is opened. */
+  /** Whether this node may connect to an address. If not, the address counts as unreachable. */
   readonly mayDial?: ((address: Address) => boolean) | undefined;
   /** Returns the greeting with which this node begins a connection. It is called for each new one. */
   readonly hello: (to?: Address | Hello) => Hello;
-  /** NO_CLUSTER until the node has joined a cluster. When it changes, connections with the old id are replaced. */
+  /**
+   * Returns the cluster's ID, or NO_CLUSTER until the node has joined one. When it changes, connections with the old ID
+   * are replaced.
+   */
   readonly clusterId: () => bigint;
   readonly handler: NetworkHandler;
   /**
@@ -56,7 +59,9 @@ export interface TcpNetworkOptions {
    * while it serves none.
    */
   readonly httpAddress?: () => string;
-  /** Limits that differ from those of the core. For larger values, `clientFrameBytesMax` must be raised too. */
+  /**
+   * Overrides for the default limits. To allow larger values than by default, `clientFrameBytesMax` must be raised too.
+   */
   readonly limits?: Partial<TransportLimits>;
   readonly clock?: Clock;
   readonly log?: Log;
@@ -84,6 +89,6 @@ export interface TcpStats {
    */
   readonly heldBytes: number;
   readonly cut: number;
-  /** Connections ended because this node failed to handle a message. */
+  /** The number of connections that were closed because handling a message threw an error on this node. */
   readonly mistakes: number;
 }

@@ -63,7 +63,7 @@ export class TcpPeer {
     return this.session === undefined && nowMs >= this.#notBeforeMs + this.limits.redialMaxMs * 10;
   }
 
-  /** Ends the current pause. If the next attempt fails too, the pause after it is longer. */
+  /** Ends the pause after a failed attempt to connect. If the next attempt fails too, the pause after it is longer. */
   endPause(nowMs: number): void {
     this.#notBeforeMs = Math.min(this.#notBeforeMs, nowMs);
   }

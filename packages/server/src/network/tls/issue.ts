@@ -93,7 +93,7 @@ export function endOf({ cert }: Issue): string {
 
 function validity(days: number): { notBefore: Date; notAfter: Date; serialNumber: string } {
   const nowMs = Date.now();
-  // A serial number is positive: its first bit is 0.
+  // The serial number begins with 01, because it must be positive, and a first bit of 1 would make it negative.
   const serialNumber = `01${randomBytes(15).toString("hex")}`;
   return { notBefore: new Date(nowMs - BEFORE_MS), notAfter: new Date(nowMs + days * DAY_MS), serialNumber };
 }

@@ -58,7 +58,7 @@ const SIBLINGS = [1, 2, 3, 4, 5, 7, 10, 25, 50, 100, 256];
 
 export class NodeMetrics {
   readonly registry = new Registry();
-  /** Each API reports the keys that clients read and write. */
+  /** The count of the most requested keys. Each API reports to it the keys that clients read and write. */
   readonly hotKeys = new HotKeys(systemClock);
   /**
    * The number of requests by operation and result. It is passed to prom-client only when Prometheus asks, because its

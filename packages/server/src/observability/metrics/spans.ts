@@ -35,7 +35,7 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
       hasParent ? context.active() : ROOT_CONTEXT,
     );
     if (!span.isRecording()) return undefined;
-    // The key is left out: it may be personal data.
+    // The request's key is left out of the span, because it may be personal data.
     span.setAttributes({
       "db.system.name": "kvorum",
       "db.operation.name": operation,

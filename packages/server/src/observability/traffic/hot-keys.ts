@@ -20,7 +20,7 @@ interface Counter {
 }
 
 export interface HotKey {
-  /** `bucket/key` in UTF-8. */
+  /** The key's ID: `bucket/key` in UTF-8. */
   readonly id: Buffer;
   /** The key's reads and writes per second. */
   readonly reads: number;
@@ -32,7 +32,7 @@ export interface HotKey {
 export interface HotKeyReport {
   /** Reads and writes of single keys per second. */
   readonly requests: number;
-  /** The hottest first. */
+  /** The most requested keys, in descending order. */
   readonly keys: readonly HotKey[];
 }
 
@@ -55,7 +55,10 @@ export class HotKeys {
     this.#last = this.#current;
   }
 
-  /** Each read and write of a key calls this. `id` is not kept. */
+  /**
+   * Reports one read or write of a key. Only a sample of them is counted. `id` is not retained, so the caller may reuse
+   * its bytes.
+   */
   saw(id: Uint8Array, isWrite: boolean): void {
     if (--this.#skip <= 0) this.#count(id, isWrite);
   }

@@ -26,7 +26,9 @@ export interface DataFolder {
   readonly path: string;
   /** The folder for the storage engine's files. */
   readonly storagePath: string;
-  /** The format that the folder had when it was locked. `openMigrated` opens the storage of any. */
+  /**
+   * The format that the folder had when it was locked. It may be an earlier one, which `openMigrated` then migrates.
+   */
   readonly format: number;
   /** Set if the lock may not keep out other machines that share the folder. The operator should then be warned. */
   readonly warning: string | undefined;

@@ -48,7 +48,7 @@ const anyFormat = z.object({ format: formatNumber, createdBy: z.string() });
 const thisFormat = anyFormat.extend({ engine: z.string() });
 
 export interface Format {
-  /** For a folder whose migration has begun, the format from which it is migrated. */
+  /** The folder's format number. If a migration has begun, it is the format from which the folder is being migrated. */
   readonly format: number;
   readonly engine: string;
   /** Name and version of the program that created the folder. */

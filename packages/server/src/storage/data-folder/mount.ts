@@ -6,7 +6,7 @@ import { readFile, realpath } from "node:fs/promises";
 import { DataFolderError } from "./errors.js";
 
 export interface Mount {
-  /** `ext4`, `nfs4`, `fuse.sshfs`, … */
+  /** The type of the file system, such as `ext4`, `nfs4` or `fuse.sshfs`. */
   readonly type: string;
   /** What is mounted: a device, or `server:/path`. */
   readonly source: string;
@@ -75,7 +75,10 @@ export function mountOf(mountinfo: string, path: string): Mount | undefined {
   return found;
 }
 
-/** The file writes spaces and some other characters as octal codes, such as `\040`. */
+/**
+ * Decodes a field of /proc/self/mountinfo, which writes spaces and some other characters as octal codes, such as
+ * `\040`.
+ */
 function unescaped(text: string): string {
   return text.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }

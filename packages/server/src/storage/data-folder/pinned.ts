@@ -15,7 +15,7 @@ export interface Pinned {
   readonly ino: bigint;
 }
 
-/** The errors which say that the path leads nowhere. Others, such as a failing disk, say nothing about it. */
+/** The error codes which say that a path does not exist. Others, such as that of a failing disk, leave that open. */
 export const NO_SUCH_PATH: readonly (string | undefined)[] = ["ENOENT", "ENOTDIR", "ELOOP"];
 
 /**

@@ -18,7 +18,7 @@ export interface Conversion {
   /** The number of records that this run has converted. */
   readonly records: number;
   readonly unreadable: number;
-  /** Why the run ended early. */
+  /** The storage error that ended the run early, if there was one. */
   readonly error: StorageError | undefined;
 }
 

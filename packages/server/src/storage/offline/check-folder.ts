@@ -9,7 +9,10 @@ export interface FolderReport extends CheckReport {
   readonly format: number;
 }
 
-/** Refused while a node uses the folder, because incomplete writes would look like damage. */
+/**
+ * Checks the folder's log. This is refused while a node uses the folder, because its incomplete writes would look like
+ * damage.
+ */
 export async function checkFolder(data: string): Promise<FolderReport> {
   const logFolder = await logFolderOf(data);
   const folder = await openDataFolder(data, { engine: LOG_FOLDER, createdBy: "" });

@@ -20,7 +20,7 @@ export interface WriteHeaders {
   /** The read name that was part of the header (named-reads.ts). It identifies the save of a document. */
   readonly readName: string | undefined;
   readonly idempotencyKey: string | undefined;
-  /** 1 for the first attempt; undefined if the client does not say. */
+  /** The attempt's number from `Kvorum-Attempt`, where 1 is the first; undefined if the client does not say. */
   readonly attempt: number | undefined;
   /** The writer's name; undefined if the client does not say. */
   readonly writer: string | undefined;
@@ -69,7 +69,10 @@ export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits):
   throw new ProblemError("bad-parameter", detail);
 }
 
-/** The Content-Type of a patch. Its parameters are ignored: JSON is UTF-8. */
+/**
+ * The media type of a patch, without the parameters of its Content-Type. A charset does not matter, because JSON is
+ * always UTF-8.
+ */
 export function mediaTypeOf(headers: IncomingHttpHeaders): string {
   return headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? "";
 }
@@ -169,7 +172,7 @@ function utf8Of(header: string): string {
   return isUtf8(bytes) ? bytes.toString("utf8") : header;
 }
 
-/** Returns the text unchanged if it contains a percent sign that encodes nothing. */
+/** Percent-decodes the text. If it contains a percent sign that encodes nothing, it is returned unchanged. */
 function percentDecoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -113,7 +113,7 @@ function drop(exchange: Exchange, target: Target): void {
 function restoreItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.api.limits;
   const table = restoredOf(exchange, target, "write");
-  // This refuses an unknown table before the body is read.
+  // The result is not needed: this call only rejects an unknown table before the body is read.
   tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
     answer(exchange, async () => {

@@ -24,7 +24,7 @@ function valueOf(operand: Operand, item: Item): Found {
   return "path" in operand ? valueAt(item, operand.path) : sizeOf(valueAt(item, operand.size));
 }
 
-/** The function `size`. For a string it counts UTF-16 units, and not bytes. */
+/** The function `size` of DynamoDB's expressions. For a string it counts UTF-16 units, and not bytes. */
 export function sizeOf(value: Found): Found {
   if (value === undefined) return undefined;
   if (value.B !== undefined) return { N: String(Buffer.byteLength(value.B, "base64")) };

@@ -42,7 +42,10 @@ export abstract class Tokens {
     return this.tokens[this.at++]?.text ?? "";
   }
 
-  /** Whether the next token is this sign, or this keyword (given in upper case) in any case. */
+  /**
+   * Whether the next token is `word`: a punctuation mark, or a keyword, which is given in upper case and matches in any
+   * case.
+   */
   sees(word: string): boolean {
     const text = this.peek();
     return text.length === word.length && (text === word || text.toUpperCase() === word);
@@ -74,7 +77,7 @@ export abstract class Tokens {
     return parsed;
   }
 
-  /** One or more, separated by a sign or a keyword. */
+  /** Parses one or more elements that are separated by `separator`, a punctuation mark or a keyword. */
   several<T>(separator: string, parse: () => T): [T, ...T[]] {
     const parsed: [T, ...T[]] = [parse()];
     while (this.take(separator)) parsed.push(parse());

@@ -1,7 +1,7 @@
 /** Expressions after parsing, with their placeholders replaced. They are plain JSON, since they travel between nodes. */
 import { attributeOf, type AttributeValue, type Item } from "../values/value.js";
 
-/** An attribute's name, then keys of maps and indexes of lists. */
+/** A document path: an attribute's name, followed by keys of maps and indexes of lists. */
 export type Path = readonly [string, ...(string | number)[]];
 
 export type Operand = { readonly path: Path } | { readonly value: AttributeValue } | { readonly size: Path };

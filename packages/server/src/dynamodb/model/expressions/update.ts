@@ -20,7 +20,7 @@ export const updateTooLarge = (): DynamoError => invalid("Item size to update ha
 const tooDeep = (): DynamoError => invalid("Nesting Levels have exceeded supported limits");
 const wrongType = (): DynamoError => invalid("An operand in the update expression has an incorrect data type");
 
-/** The paths that `UPDATED_OLD` and `UPDATED_NEW` project. */
+/** The paths that an update writes, which are the ones that `UPDATED_OLD` and `UPDATED_NEW` return. */
 export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
 
 /**
@@ -104,7 +104,8 @@ function termValue(term: Term, item: Item): AttributeValue {
 function combined(op: "+" | "-" | "list_append", a: AttributeValue, b: AttributeValue): AttributeValue {
   if (op === "list_append") {
     if (a.L === undefined || b.L === undefined) throw wrongType();
-    // Each element takes at least a byte. Nested calls must not build a list of millions before it is measured.
+    // Each element takes at least a byte, so a longer list cannot fit. This is checked here, so that nested calls of
+    // `list_append` do not build a list of millions before it is measured.
     if (a.L.length + b.L.length > ITEM_BYTES_MAX) throw updateTooLarge();
     return { L: a.L.concat(b.L) };
   }

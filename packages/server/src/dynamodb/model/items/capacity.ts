@@ -26,7 +26,7 @@ export function readUnits(bytes: number, isConsistent: boolean): number {
   return Math.max(1, Math.ceil(bytes / READ_UNIT_BYTES)) / (isConsistent ? 1 : 2);
 }
 
-/** Units of the table itself, or of one of its indexes. */
+/** A usage of this many capacity units, charged to `index`, or without one to the table itself. */
 export function unitsOf(units: number, index?: Index): Usage {
   if (index === undefined) return { table: units, indexes: [] };
   return { table: 0, indexes: [{ name: index.name, isGlobal: isGlobal(index), units }] };

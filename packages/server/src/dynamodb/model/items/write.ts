@@ -58,7 +58,7 @@ export interface PlannedWrite extends ItemWrite {
 
 /** What a write tells its client. */
 export interface Written {
-  /** The JSON of what `returns` asks for, unless that is nothing. */
+  /** The JSON of the attributes that `ReturnValues` asks for; undefined if there are none. */
   readonly attributes?: Uint8Array | undefined;
   readonly usage?: Usage | undefined;
 }

@@ -9,7 +9,10 @@ import type { CapacityMembers } from "./members.js";
 const UNITS_MAX = 1_000_000_000_000;
 /** The value with which a request removes a limit of `OnDemandThroughput`. */
 const NO_LIMIT = -1;
-/** The warm throughput of a new table that is paid per request. */
+/**
+ * The warm throughput (the rate that Amazon promises to serve at once) that is reported for a new table with on-demand
+ * billing.
+ */
 const WARM = { read: 12_000, write: 4_000 };
 
 /**

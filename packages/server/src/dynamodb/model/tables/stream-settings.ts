@@ -3,7 +3,7 @@ import { invalid, invalidParameter } from "../errors.js";
 import { enabledStream, WRITES_TAG, type Stream, type Table } from "../table.js";
 import type { StreamMembers } from "./members.js";
 
-/** A disabled stream can be read for a day. */
+/** How long a disabled stream is kept, and can still be read: one day. */
 const KEPT_MS = 24 * 3_600_000;
 const STREAMS_MAX = 10;
 
