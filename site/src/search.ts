@@ -11,14 +11,14 @@ const FIELD_WEIGHTS = { title: 4, about: 4, titles: 1.5, text: 1 };
 /** Most readers want to use Kvorum, and not to learn its formats. The first pattern that matches an address counts. */
 const PAGE_WEIGHTS: readonly (readonly [RegExp, number])[] = [
   [/^\/docs\/(guide\/|performance)/, 1],
-  [/^\/docs\/(decisions|formats)\/|^\/docs\/#|^\/CHANGELOG/, 0.2],
+  [/^\/design\/(decisions|formats)\/|^\/(docs|design)\/#|^\/CHANGELOG/, 0.2],
   [/^\/docs\/(reference\/|glossary)|^\/#/, 0.6],
 ];
 const OTHER_PAGES_WEIGHT = 0.4;
 /** For a heading that has the query's words next to each other. */
 const PHRASE_WEIGHT = 2;
 /** The scenarios at the end of a guide have long headings, which name many topics in passing. */
-const SCENARIOS = { below: "What can go wrong", weight: 0.5 };
+const SCENARIOS = { below: "Edge cases", weight: 0.5 };
 /** For each further section of a page, so that one page does not fill the list. */
 const REPEAT_WEIGHT = 0.4;
 
