@@ -57,8 +57,8 @@ export function isWrittenBy(
 
 /**
  * The versions of `state` that `context` covers, oldest first: those that the reader was shown. Versions that have
- * expired since `state` was read still count, so that each version keeps its index. @throws NodeFailure if the context
- * is invalid
+ * expired since `state` was read still count, so that each version keeps its index.
+ * @throws NodeFailure if the context is invalid
  */
 export function shownIn(keys: NodeKeys, bucket: string, state: KeyState, context: Uint8Array): readonly Sibling[] {
   if (context.length === 0) return [];

@@ -87,8 +87,8 @@ export class JsonParts {
   /**
    * Charges a path against the limit for the length of all paths in a view. The value's size does not bound that,
    * because each field below a long name repeats the name in its path. Long paths cost more than their length: V8
-   * hashes very long strings by their length alone, which makes maps of them slow. @throws RangeError if the limit is
-   * exceeded
+   * hashes very long strings by their length alone, which makes maps of them slow.
+   * @throws RangeError if the limit is exceeded
    */
   #spend({ length }: string): void {
     if ((this.#pathCharsLeft -= length * (1 + length / 4096)) < 0)

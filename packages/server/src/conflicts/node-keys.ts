@@ -137,7 +137,10 @@ export class NodeKeys {
     return this.#options.node.bucketConfig(bucket).merge ?? {};
   }
 
-  /** Runs a computation, in a worker process if its input is large. @throws NodeFailure */
+  /**
+   * Runs a computation, in a worker process if its input is large.
+   * @throws NodeFailure
+   */
   compute<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result> {
     return computed(this.primitives, computation, input);
   }
@@ -269,7 +272,10 @@ export class NodeKeys {
     }
   }
 
-  /** Turns a call of the node that takes a callback into a promise. @throws NodeFailure if the call fails */
+  /**
+   * Turns a call of the node that takes a callback into a promise.
+   * @throws NodeFailure if the call fails
+   */
   ask<T>(question: (reply: Reply<T>) => void): Promise<T> {
     return asked(question);
   }

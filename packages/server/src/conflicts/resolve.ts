@@ -248,8 +248,8 @@ async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Pr
 
 /**
  * Adds to `shown` the versions that the context covers and that have expired since. The chosen value may be one of
- * them, and must then not be written as if it had no expiry (I551). @throws NodeFailure if the shown versions have been
- * removed
+ * them, and must then not be written as if it had no expiry (I551).
+ * @throws NodeFailure if the shown versions have been removed
  */
 async function withExpired(
   keys: NodeKeys,
@@ -276,8 +276,9 @@ function refusal(detail: string): NodeFailure {
 }
 
 /**
- * Turns the chosen result into a write. @throws NodeFailure if that would remove more than was chosen: a delete without
- * a context, or a value that has already expired
+ * Turns the chosen result into a write.
+ * @throws NodeFailure if that would remove more than was chosen: a delete without a context, or a value that has
+ * already expired
  */
 function writeOf(
   keys: NodeKeys,

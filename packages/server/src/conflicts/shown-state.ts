@@ -12,7 +12,10 @@ export function returnable(body: Uint8Array): Uint8Array | undefined {
   return body.length <= limits.shownStateBytesMax ? body : undefined;
 }
 
-/** Decodes the state that a client has sent back. @throws NodeFailure unless `body` is a state that `context` covers */
+/**
+ * Decodes the state that a client has sent back.
+ * @throws NodeFailure unless `body` is a state that `context` covers
+ */
 export function returnedState(keys: NodeKeys, body: Uint8Array, context: Uint8Array): KeyState {
   try {
     const state = keys.stateOf(body);

@@ -41,7 +41,8 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 
 /**
  * Checks that a resolution's value is a valid item with an unchanged key, and returns the write in the form that the
- * table stores (I407). @throws NodeFailure if SDKs could not read the result
+ * table stores (I407).
+ * @throws NodeFailure if SDKs could not read the result
  */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
   if (write.value === undefined) return { ...write, isOfTable: true };

@@ -94,8 +94,9 @@ export class CommitThread {
   constructor(readonly folder?: Pinned) {}
 
   /**
-   * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does not run, or if there are too
-   * many bytes. The file must stay open until `done`. With `checksLink`, the commit fails if the file was deleted.
+   * Writes `bytes` at `position` and flushes the file. Returns false, and does nothing, if the thread is busy or does
+   * not run, or if there are too many bytes. The file must stay open until `done`. With `checksLink`, the commit fails
+   * if the file was deleted.
    */
   tryCommit(
     descriptor: number,

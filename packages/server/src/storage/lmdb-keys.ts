@@ -75,8 +75,8 @@ export function recordValue(write: RecordWrite): Buffer | undefined {
 }
 
 /**
- * The reverse of {@link recordKey} and {@link recordValue}; the result shares its memory with them. Returns undefined if
- * `stored` is too short, which means that it is damaged.
+ * The reverse of {@link recordKey} and {@link recordValue}; the result shares its memory with them. Returns undefined
+ * if `stored` is too short, which means that it is damaged.
  */
 export function parseRecord(bytes: Buffer, stored: Uint8Array): StoredRecord | undefined {
   const isLong = bytes.length === KEY_BYTES_MAX;

@@ -1,6 +1,6 @@
 /**
- * The disk port on Node's files. All calls run in the thread pool or in the thread for commits, so that a slow disk does not block the
- * event loop.
+ * The disk port on Node's files. All calls run in the thread pool or in the thread for commits, so that a slow disk
+ * does not block the event loop.
  */
 import * as fs from "node:fs";
 import { basename, join } from "node:path";

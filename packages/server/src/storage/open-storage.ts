@@ -21,8 +21,8 @@ export interface OpenedStorage {
 export type OpenStorage = (path: string, primitives: Primitives, log?: Log) => Promise<OpenedStorage>;
 
 /**
- * Loads an engine, and returns how to open a storage with it. Call this before a data folder is opened: it rejects with {@link ConfigError} if the engine's
- * package is not installed.
+ * Loads an engine, and returns how to open a storage with it. Call this before a data folder is opened: it rejects with
+ * {@link ConfigError} if the engine's package is not installed.
  */
 export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<OpenStorage> {
   switch (engine) {

@@ -1,6 +1,6 @@
 /**
- * Limits the bytes that are being read from a disk at once (I1391). A read needs its buffer from the moment that it enters the thread pool, so
- * a thousand waiting reads of large values would otherwise take a gigabyte.
+ * Limits the bytes that are being read from a disk at once (I1391). A read needs its buffer from the moment that it
+ * enters the thread pool, so a thousand waiting reads of large values would otherwise take a gigabyte.
  */
 
 /**

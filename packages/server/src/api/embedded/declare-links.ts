@@ -5,8 +5,8 @@ import { linkError } from "./link-options.js";
 import type { LinkAccess } from "./link-access.js";
 
 /**
- * `isAlone` says that this node is its cluster's only member. @throws ConfigError for an invalid link, or KvorumError
- * if the cluster cannot create a new link now.
+ * `isAlone` says that this node is its cluster's only member.
+ * @throws ConfigError for an invalid link, or KvorumError if the cluster cannot create a new link now.
  */
 export async function declareLinks(
   access: LinkAccess,

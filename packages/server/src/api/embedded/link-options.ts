@@ -49,7 +49,10 @@ const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: u
   merge: ["true or false", isFlag],
 };
 
-/** Validates the option `links`, and returns each link's settings by its name. @throws ConfigError */
+/**
+ * Validates the option `links`, and returns each link's settings by its name.
+ * @throws ConfigError
+ */
 export function linkOrdersOf(links: unknown, isNodeInsecure: boolean): Map<string, StandingOrder> {
   const orders = new Map<string, StandingOrder>();
   if (links === undefined) return orders;

@@ -84,7 +84,10 @@ export class EmbeddedLinks {
     return this.#access.statusOf(await this.#access.ask<LinkView>((admin, reply) => admin.resync(name, merge, reply)));
   }
 
-  /** Ends the link on this side; the keys stay. Take it out of the options of `open` too, and remove it at the other site. */
+  /**
+   * Ends the link on this side; the keys stay. Take it out of the options of `open` too, and remove it at the other
+   * site.
+   */
   async remove(name: string): Promise<void> {
     checkCall("remove", name, {}, []);
     this.#requireRights(name);

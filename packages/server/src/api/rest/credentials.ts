@@ -33,8 +33,8 @@ function certificateOf(socket: Socket): string | undefined {
 
 /**
  * The bucket that a request is about, for routes whose path names none. `named` comes from the query or the body, and
- * may be left out if the token is for a single bucket or table. @throws ProblemError if the client lacks the
- * permissions on it
+ * may be left out if the token is for a single bucket or table.
+ * @throws ProblemError if the client lacks the permissions on it
  */
 export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): Scope {
   const scope = scopeOf(exchange.caller, needs, named);
@@ -43,8 +43,8 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
 }
 
 /**
- * Requires the permission on all buckets, for requests that may show or change keys of any. @throws ProblemError if the
- * client has it only on some
+ * Requires the permission on all buckets, for requests that may show or change keys of any.
+ * @throws ProblemError if the client has it only on some
  */
 export function requireAll(exchange: Exchange, right: Right): void {
   if (!hasAll(exchange, right))

@@ -132,8 +132,8 @@ export class Exchange extends HttpExchange<RestContext> {
   }
 
   /**
-   * Requires a further permission, which the route at `path` needs only with certain parameters. @throws ProblemError
-   * if the caller lacks it
+   * Requires a further permission, which the route at `path` needs only with certain parameters.
+   * @throws ProblemError if the caller lacks it
    */
   needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {
     const why = refusalOf(this.caller, needs, bucket, keys);

@@ -10,7 +10,8 @@ const PROXY =
   "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/deployment.md#the-http-api-and-the-console";
 
 /**
- * Examines a path that matches no route. @throws ProblemError with the status 400 if it looks like the path of a key
+ * Examines a path that matches no route.
+ * @throws ProblemError with the status 400 if it looks like the path of a key
  */
 export function refuseMangledKey(path: readonly string[]): void {
   const at = path.findIndex((segment, index) => segment === "kv" && (index === 1 || path[index - 1] === "v1"));
@@ -26,8 +27,8 @@ export function refuseMangledKey(path: readonly string[]): void {
 
 /**
  * A proxy that decodes and normalizes paths turns the key `/a` into `a`, and the key `a/history` into a request for the
- * history of `a`. To detect that, a client may repeat its path in `Kvorum-Path`. @throws ProblemError if the path that
- * has arrived differs from that header
+ * history of `a`. To detect that, a client may repeat its path in `Kvorum-Path`.
+ * @throws ProblemError if the path that has arrived differs from that header
  */
 export function refuseChangedPath({ url, headers }: IncomingMessage): void {
   const sent = headers["kvorum-path"];

@@ -110,8 +110,8 @@ export function checkedKey(key: string): string {
 }
 
 /**
- * Reads accept `w`, and PUT and DELETE accept `r`, without using them, so that a client can send both with every request. `local`
- * is only for reads.
+ * Reads accept `w`, and PUT and DELETE accept `r`, without using them, so that a client can send both with every
+ * request. `local` is only for reads.
  */
 export function quorumParametersOf(
   exchange: Exchange,

@@ -54,7 +54,8 @@ export function inTurn<T>(
 
 /**
  * Takes one of the user's slots in `pool`, such as its watches, until the response has ended. `placesMax` is the pool's
- * size for all users. @throws ProblemError if the user has no slot left
+ * size for all users.
+ * @throws ProblemError if the user has no slot left
  */
 export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): void {
   const place = exchange.api.node.shares.hold(exchange.caller, pool, placesMax);
@@ -64,7 +65,8 @@ export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): vo
 
 /**
  * Checks a value against the size limit of the caller's grant, for writes that do not go through `writing`, which does
- * that itself. @throws ProblemError if it is too large
+ * that itself.
+ * @throws ProblemError if it is too large
  */
 export function checkValueBytes({ caller }: Exchange, value: Uint8Array): void {
   const problem = valueBytesProblem(caller, value);

@@ -1,4 +1,6 @@
-/** Scan and PutItem for `import` and `export`. Their requests come through the REST API, which has checked the token. */
+/**
+ * Scan and PutItem for `import` and `export`. Their requests come through the REST API, which has checked the token.
+ */
 import type { Caller } from "@kvorum/core";
 import { parsingBody } from "../model/body.js";
 import { DynamoError } from "../model/errors.js";

@@ -23,8 +23,8 @@ import type { TableSizes } from "../catalog/sizes.js";
 import type { Registry } from "../catalog/registry.js";
 
 /**
- * Gets the request's JSON, not yet validated. Returns the response as an object, or its finished JSON as bytes. @throws
- * DynamoError, or NodeFailure, which the API translates
+ * Gets the request's JSON, not yet validated. Returns the response as an object, or its finished JSON as bytes.
+ * @throws DynamoError, or NodeFailure, which the API translates
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
@@ -47,7 +47,8 @@ export async function perform(operation: Operation, request: unknown, context: C
 
 /**
  * Catches up with a majority of the members, so that the catalog has every change that was acknowledged before this
- * request. @throws NodeFailure, which SDKs retry
+ * request.
+ * @throws NodeFailure, which SDKs retry
  */
 export async function confirm(context: Context): Promise<void> {
   await asked((reply) => context.node.confirm(context.options().timeoutMs, reply));
@@ -125,13 +126,13 @@ export interface Context extends Home, Omit<Served, "access"> {
   /** Sets up the memory accounting for a request that reads many items. A request calls this at most once. */
   reading(plan: ReadPlan): RequestReads;
   /**
-   * Returns the table's name from a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a
-   * permission on that table
+   * Returns the table's name from a `TableName`, which may be an ARN.
+   * @throws DynamoError if the caller lacks a permission on that table
    */
   allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
   /**
-   * The table's definition, from this node's catalog. @throws DynamoError like {@link allowed}, and if there is no such
-   * table
+   * The table's definition, from this node's catalog.
+   * @throws DynamoError like {@link allowed}, and if there is no such table
    */
   table(nameOrArn: string, needs: Right | readonly Right[]): Table;
 }

@@ -1,4 +1,6 @@
-/** What `kvorum restore --table` does with a table. Its requests come through the REST API, which has checked the token. */
+/**
+ * What `kvorum restore --table` does with a table. Its requests come through the REST API, which has checked the token.
+ */
 import { randomUUID } from "node:crypto";
 import { WRITE_SIBLINGS, type Caller, type GivenVersion } from "@kvorum/core";
 import { UnconfirmedRefusal, DynamoError, invalid, noSuchTable } from "../model/errors.js";

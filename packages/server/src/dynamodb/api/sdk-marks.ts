@@ -26,8 +26,9 @@ export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
 }
 
 /**
- * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Only the SDKs for
- * Node.js and Python count: browsers and libcurl send a request again by themselves, still marked as the first attempt (I950).
+ * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Only the
+ * SDKs for Node.js and Python count: browsers and libcurl send a request again by themselves, still marked as the first
+ * attempt (I950).
  */
 export function hasFixedId(headers: IncomingHttpHeaders): boolean {
   const id = invocationIdIn(headers);

@@ -1,4 +1,7 @@
-/** Amazon's Signature Version 4: reads who claims to have signed a request, and checks that over the bytes that arrived (I451). */
+/**
+ * Amazon's Signature Version 4: reads who claims to have signed a request, and checks that over the bytes that arrived
+ * (I451).
+ */
 import { createHash, createHmac } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isSameSecret } from "@kvorum/core";
@@ -36,7 +39,10 @@ export function signerOf(authorization = ""): Pick<Signature, "accessKeyId" | "r
   return { accessKeyId, region };
 }
 
-/** Parses the `Authorization` header. @throws DynamoError if it is missing or incomplete */
+/**
+ * Parses the `Authorization` header.
+ * @throws DynamoError if it is missing or incomplete
+ */
 export function readSignature(authorization: string | undefined): Signature {
   if (authorization?.startsWith(`${ALGORITHM} `) !== true)
     throw new DynamoError("MissingAuthenticationTokenException", "Request is missing Authentication Token");
@@ -54,7 +60,8 @@ export function readSignature(authorization: string | undefined): Signature {
 
 /**
  * Checks what needs no body: the signature's time, its scope and its list of headers. Returns the time in the format in
- * which it is signed. @throws DynamoError
+ * which it is signed.
+ * @throws DynamoError
  */
 export function checkScope({ scope, signedHeaders }: Signature, request: SignedRequest, nowMs: number): string {
   const { "x-amz-date": [own] = [], date: [date] = [] } = request.headersDistinct;
@@ -87,7 +94,8 @@ export function checkScope({ scope, signedHeaders }: Signature, request: SignedR
 
 /**
  * Verifies the signature. The body's hash is computed here, because `x-amz-content-sha256` is only what the sender
- * claims. @throws DynamoError
+ * claims.
+ * @throws DynamoError
  */
 export function checkSignature(
   signature: Signature,

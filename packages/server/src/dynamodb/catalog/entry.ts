@@ -1,4 +1,7 @@
-/** What the register of a table's name holds, and the function that changes it. design/formats/register.md has the bytes. */
+/**
+ * What the register of a table's name holds, and the function that changes it. design/formats/register.md has the
+ * bytes.
+ */
 import { WRITE_MARKED, type Ballot, type RegisterFunction } from "@kvorum/core";
 import type { ErrorType } from "../model/errors.js";
 import type { GlobalIndex, Table } from "../model/table.js";

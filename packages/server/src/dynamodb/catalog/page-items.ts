@@ -5,8 +5,8 @@ import { stateIn } from "../model/items/merging.js";
 import { computed } from "../../base/pacing.js";
 
 /**
- * The stored JSON of each item in the page, with concurrent versions merged. Deleted items are left out. @throws
- * NodeFailure
+ * The stored JSON of each item in the page, with concurrent versions merged. Deleted items are left out.
+ * @throws NodeFailure
  */
 export async function storedIn(primitives: Primitives, items: readonly PageItem[]): Promise<Uint8Array[]> {
   const stored: Uint8Array[] = [];

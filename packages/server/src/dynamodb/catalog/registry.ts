@@ -265,8 +265,8 @@ export class Registry {
   }
 
   /**
-   * The entry that results from an edit, with a new revision if the definition has changed. @throws NodeFailure if no
-   * member could publish it, for example because it is too large
+   * The entry that results from an edit, with a new revision if the definition has changed.
+   * @throws NodeFailure if no member could publish it, for example because it is too large
    */
   #following(before: CatalogEntry, { table, tags }: Named): CatalogEntry {
     const { tableBuckets } = this.#options.node;

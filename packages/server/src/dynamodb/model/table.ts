@@ -1,4 +1,6 @@
-/** A table's definition: all that a node must know to serve it. It is plain JSON, and is replaced whole by each change. */
+/**
+ * A table's definition: all that a node must know to serve it. It is plain JSON, and is replaced whole by each change.
+ */
 import type { KeySchema } from "./values/keys.js";
 
 export interface Table {

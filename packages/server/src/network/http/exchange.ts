@@ -169,7 +169,10 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     step();
   }
 
-  /** Runs the handler now, or after a wait in the request queue. Health checks and other requests that are not measured never wait. */
+  /**
+   * Runs the handler now, or after a wait in the request queue. Health checks and other requests that are not measured
+   * never wait.
+   */
   enter(handler: () => void): void {
     if (this.operation === undefined || requestQueue.pass()) return this.run(handler);
     this.#queued = handler;

@@ -78,7 +78,8 @@ export class Origins {
       if (!this.#isKnown(host)) return unknownHost(host);
       if (this.#judged.size < JUDGED_MAX) this.#judged.add(host);
     }
-    // A link or a redirect from anywhere may open the console. Opening it changes nothing, and the other site can't read it.
+    // A link or a redirect from anywhere may open the console. Opening it changes nothing, and the other site can't
+    // read it.
     if (route === "/" && headers["sec-fetch-mode"] === "navigate") return undefined;
     if (origin === undefined) return this.#refusalOfSite(headers);
     if (this.#corsOrigins.has(origin)) return undefined;

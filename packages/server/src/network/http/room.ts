@@ -4,7 +4,9 @@
  */
 import type { Clock } from "@kvorum/core";
 
-/** A request that holds no more than this neither waits nor is refused, so that large requests don't hold up small ones. */
+/**
+ * A request that holds no more than this neither waits nor is refused, so that large requests don't hold up small ones.
+ */
 const SMALL_BYTES = 256 * 1024;
 /**
  * How long a request keeps memory that it has reserved but does not use. After that the reservation *lapses*: it

@@ -96,7 +96,10 @@ export class HttpServer {
     return { connections: this.context.connections.bytes, reads: this.context.reads.bytes };
   }
 
-  /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
+  /**
+   * With port 0, the system chooses a free one.
+   * @throws the system's error if the address is not available
+   */
   async listen(api: HttpApi, host: string, port: number): Promise<AddressInfo> {
     const { limits, connections, groups } = this.context;
     const server: Server = createServer({

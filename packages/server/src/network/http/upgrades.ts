@@ -1,4 +1,7 @@
-/** Lets an API change a connection to WebSocket. Until then the request is like any other, with its checks and its errors. */
+/**
+ * Lets an API change a connection to WebSocket. Until then the request is like any other, with its checks and its
+ * errors.
+ */
 import { ServerResponse, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import type { ServerOptions, WebSocket } from "ws";

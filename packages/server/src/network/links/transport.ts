@@ -1,4 +1,6 @@
-/** Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none. */
+/**
+ * Opens and accepts the WebSockets of a node's links. `ws` is loaded for the first of them, since most nodes have none.
+ */
 import { lookup } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { LINK_PROTOCOL, linkLimits } from "@kvorum/core";

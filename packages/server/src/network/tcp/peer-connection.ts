@@ -1,4 +1,7 @@
-/** A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has proven to be a member. */
+/**
+ * A connection to the peer port, or from it. Unlike that of a client, it can hold frames back until the other side has
+ * proven to be a member.
+ */
 import type { Socket } from "node:net";
 import { distrustOf, FrameConnection, type FrameConnectionOptions } from "@kvorum/client/internal";
 import { HeldFrames, type Pipe, type PipeHandler } from "@kvorum/core";

@@ -47,8 +47,8 @@ export class TcpPeer {
   }
 
   /**
-   * Whether much data waits on the connection, or has passed since the last call. A heartbeat could wait behind it for so
-   * long that this node seems down, so gossip takes a connection of its own (I199).
+   * Whether much data waits on the connection, or has passed since the last call. A heartbeat could wait behind it for
+   * so long that this node seems down, so gossip takes a connection of its own (I199).
    */
   isCrowded(): boolean {
     if (this.session?.isAdmitted !== true) return false;

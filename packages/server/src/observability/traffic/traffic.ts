@@ -1,4 +1,7 @@
-/** What this node knows about its clients' requests of the last hour. Other members ask for it, so that each console shows the whole cluster. */
+/**
+ * What this node knows about its clients' requests of the last hour. Other members ask for it, so that each console
+ * shows the whole cluster.
+ */
 import { nodeText } from "@kvorum/client/internal";
 import { namesOf, type Clock } from "@kvorum/core";
 import type { NodeMetrics } from "../metrics/node-metrics.js";

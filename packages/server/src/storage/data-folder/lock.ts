@@ -21,7 +21,8 @@ export async function lockFolder(folder: string): Promise<Unlock> {
   const pinned = pin(folder);
   let isReleased = false;
   return async () => {
-    // On a second call, or if the folder was swapped, another process may already use the folder: its PID file must not be deleted.
+    // On a second call, or if the folder was swapped, another process may already use the folder: its PID file must not
+    // be deleted.
     const isFirst = !isReleased;
     isReleased = true;
     if (isFirst && !(await hasMoved(pinned))) await rm(join(folder, HOLDER_FILE), { force: true });

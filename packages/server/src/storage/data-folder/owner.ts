@@ -51,8 +51,8 @@ export function keepOwner(path: string, owner = ownerFor(dirname(path))): void {
 }
 
 /**
- * Creates a private folder and its missing parents. mkdir's own option `recursive` is not used, because it never ends on
- * file systems such as /proc, which answer ENOENT when a folder cannot be created.
+ * Creates a private folder and its missing parents. mkdir's own option `recursive` is not used, because it never ends
+ * on file systems such as /proc, which answer ENOENT when a folder cannot be created.
  */
 export async function makePrivateFolder(path: string, owner?: Owner): Promise<void> {
   const make = async (): Promise<void> => {

@@ -1,4 +1,6 @@
-/** Says which directory a command could not write to, and what to do (I1178). The system's message often has no path. */
+/**
+ * Says which directory a command could not write to, and what to do (I1178). The system's message often has no path.
+ */
 import { tmpdir } from "node:os";
 import { deniedBy } from "./denied.js";
 

@@ -1,6 +1,6 @@
 /**
- * Replaces each record of format 2 by its converted form, through the storage port. The storage makes each batch atomic,
- * and a converted record is recognised, so a run may end at any point and the next one does the rest.
+ * Replaces each record of format 2 by its converted form, through the storage port. The storage makes each batch
+ * atomic, and a converted record is recognised, so a run may end at any point and the next one does the rest.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import {

@@ -22,8 +22,8 @@ const problems = {
 } as const satisfies Record<StorageError | "unreadable", string>;
 
 /**
- * Returns `fine` if no member has used the folder yet. Rejects with a {@link DataFolderError} if a node uses the folder, or if
- * the folder does not say which member it belongs to.
+ * Returns `fine` if no member has used the folder yet. Rejects with a {@link DataFolderError} if a node uses the
+ * folder, or if the folder does not say which member it belongs to.
  */
 export async function reinstateFolder(data: string, log: Log = () => {}): Promise<Reinstated | "fine"> {
   const path = resolve(data);

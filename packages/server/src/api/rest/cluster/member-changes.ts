@@ -1,4 +1,7 @@
-/** Changes of the membership over HTTP: shows what a change would move, lets a member leave or stay, and removes a dead one. */
+/**
+ * Changes of the membership over HTTP: shows what a change would move, lets a member leave or stay, and removes a dead
+ * one.
+ */
 import type { ChangeView, MemberChange, RemovalView, StayView } from "@kvorum/core";
 import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
 import type { Exchange } from "../exchange.js";

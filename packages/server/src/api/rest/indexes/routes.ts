@@ -1,4 +1,6 @@
-/** A bucket's indexes over HTTP: lists them, and finds documents by them. The node checks a search against its index. */
+/**
+ * A bucket's indexes over HTTP: lists them, and finds documents by them. The node checks a search against its index.
+ */
 import { keysToFind, rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";

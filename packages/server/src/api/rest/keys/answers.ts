@@ -139,8 +139,8 @@ export function writtenHeaders(done: PutDone, questions: number | undefined): Ou
 }
 
 /**
- * The context or the version for the client's next write and, if there were any, the number of fallbacks that counted towards the
- * quorum.
+ * The context or the version for the client's next write and, if there were any, the number of fallbacks that counted
+ * towards the quorum.
  */
 export function causalHeaders({ context, version, fallbacks }: Got | PutDone): OutgoingHttpHeaders {
   const headers: OutgoingHttpHeaders = { "Cache-Control": "no-store" };

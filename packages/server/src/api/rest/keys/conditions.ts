@@ -14,16 +14,16 @@ export const NO_CONDITIONS: Conditions = { ifAbsent: false, ifMatch: undefined, 
 const TAG = /[ \t,]*(W\/)?(?:"([^"\s]*)"|([^"\s,*]+))[ \t]*(?:,[ \t,]*|$)/gy;
 
 /**
- * Parses the header `If-Match`, or an operation's field `ifMatch`, into the versions that it accepts. @throws
- * ProblemError if it is malformed.
+ * Parses the header `If-Match`, or an operation's field `ifMatch`, into the versions that it accepts.
+ * @throws ProblemError if it is malformed.
  */
 export function matchOf(name: "If-Match" | "ifMatch", text: string): "any" | readonly string[] {
   return text === "*" ? "any" : versionsOf(name, text);
 }
 
 /**
- * Parses a request's conditional headers. Whether the bucket supports them is checked later, by the node. @throws
- * ProblemError for a malformed header.
+ * Parses a request's conditional headers. Whether the bucket supports them is checked later, by the node.
+ * @throws ProblemError for a malformed header.
  */
 export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: IncomingHttpHeaders): Conditions {
   if (match === undefined && noneMatch === undefined) return NO_CONDITIONS;

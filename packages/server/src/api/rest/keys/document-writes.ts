@@ -48,8 +48,8 @@ export function putBytesMax({ limits }: RestContext, contentType: string | undef
 
 /**
  * Checks the headers of a document's put, alone or in a batch, and returns a function that builds the write from the
- * body. @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed
- * save.
+ * body.
+ * @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed save.
  */
 export function documentPut(
   api: RestContext,
@@ -87,7 +87,8 @@ export function documentPut(
 
 /**
  * Rejects the content type of a save on a write that is not a document's put, which would store the whole
- * `{base, value}` object as the value. @throws ProblemError
+ * `{base, value}` object as the value.
+ * @throws ProblemError
  */
 export function refuseSave(contentType: string | undefined): void {
   if (isSaveType(contentType))

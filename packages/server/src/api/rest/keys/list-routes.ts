@@ -1,4 +1,7 @@
-/** The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews of values. */
+/**
+ * The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews
+ * of values.
+ */
 import {
   boundCursor,
   boundsProblem,

@@ -62,7 +62,8 @@ export class ItemMerges {
 
   /**
    * Merges one item. The items are merged one after the other, so that a single response cannot fill the worker
-   * process's queue. @throws NodeFailure if the node is too busy
+   * process's queue.
+   * @throws NodeFailure if the node is too busy
    */
   of(bucket: string, got: Got): Promise<MergedItem> {
     const item = this.#last.then(() => this.#merge({ bucket, got, siblings: siblingsOf(this.api.primitives, got) }));

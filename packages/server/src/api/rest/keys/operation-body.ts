@@ -27,7 +27,8 @@ export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
 
 /**
  * Rejects the headers for a condition, a context or an expiry. Each operation has its own fields for these, so the
- * headers would be silently ignored. @throws ProblemError
+ * headers would be silently ignored.
+ * @throws ProblemError
  */
 export function refuseHeadersOfOneKey(headers: IncomingHttpHeaders): void {
   const [name, field] = HEADERS_OF_ONE_KEY.find(([each]) => headers[each] !== undefined) ?? [];
@@ -42,8 +43,8 @@ interface ValueFields {
 }
 
 /**
- * Decodes an operation's value, and guesses its content type if none is given. @throws ProblemError if either is
- * invalid
+ * Decodes an operation's value, and guesses its content type if none is given.
+ * @throws ProblemError if either is invalid
  */
 export function valueIn(fields: ValueFields): { value: Uint8Array | undefined; contentType: string | undefined } {
   const value = fields.value === undefined ? undefined : bytesOf(fields.value, fields.encoding);

@@ -30,7 +30,8 @@ export function isSaveType(contentType: string | undefined): boolean {
 
 /**
  * Slices the JSON members out of the body without parsing them, so that they keep their digits and their formatting.
- * The key's owner parses them. @throws ProblemError
+ * The key's owner parses them.
+ * @throws ProblemError
  */
 export function saveIn(body: Uint8Array): Save {
   // Latin-1 gives one character for each byte, so an index into the text is also an index into the body.

@@ -1,4 +1,7 @@
-/** Decides whether the owner of a key must find out itself if an update (`rebase=true`) was attempted before (decision 106). */
+/**
+ * Decides whether the owner of a key must find out itself if an update (`rebase=true`) was attempted before (decision
+ * 106).
+ */
 import type { DocumentWrite } from "@kvorum/core";
 
 const KEYS_KEPT = 4_096;

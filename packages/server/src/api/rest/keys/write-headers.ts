@@ -13,8 +13,9 @@ import { splitContext } from "./named-reads.js";
 
 export interface WriteHeaders {
   /**
-   * The context that the client has received with a read. Empty if it did not read before. `CURRENT_CONTEXT`: the write replaces what a quorum read
-   * returns now. "nothing": the header was empty, which says that the read has found nothing.
+   * The context that the client has received with a read. Empty if it did not read before. `CURRENT_CONTEXT`: the write
+   * replaces what a quorum read returns now. "nothing": the header was empty, which says that the read has found
+   * nothing.
    */
   readonly context: Uint8Array | "nothing";
   /** The read name that was part of the header (named-reads.ts). It identifies the save of a document. */

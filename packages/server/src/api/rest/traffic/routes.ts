@@ -1,4 +1,7 @@
-/** What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and what they use of their machines. */
+/**
+ * What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and
+ * what they use of their machines.
+ */
 import type { z } from "zod";
 import type { Name } from "../../../conflicts/node-keys.js";
 import { tableNameOf } from "../../../conflicts/table-items.js";

@@ -37,7 +37,10 @@ export function changeJson(primitives: Primitives, change: KeyChange): ChangeJso
   return json;
 }
 
-/** The JSON of each change, with the merge of its siblings. @throws NodeFailure if the node is too busy to merge */
+/**
+ * The JSON of each change, with the merge of its siblings.
+ * @throws NodeFailure if the node is too busy to merge
+ */
 export async function mergedChangesJson(
   api: RestContext,
   bucket: string,

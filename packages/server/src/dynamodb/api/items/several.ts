@@ -27,7 +27,8 @@ export function readingOf(context: Context, tables: readonly Table[], answerByte
 
 /**
  * Reads one item as soon as the request's memory allows, and returns what `keep` makes of it. Undefined if earlier
- * items have already filled the response. @throws NodeFailure, also if there is no memory for the item
+ * items have already filled the response.
+ * @throws NodeFailure, also if there is no memory for the item
  */
 export async function fetchInTurn<T extends Kept>(
   context: Context,

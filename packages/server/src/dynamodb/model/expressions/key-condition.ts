@@ -59,7 +59,9 @@ function termOf(op: KeyTerm["operator"], { operands }: Test): KeyTerm {
   return { name: path[0], operator, values: operands.filter((each) => "value" in each).map((each) => each.value) };
 }
 
-/** Throws unless the condition fixes all HASH attributes and the first RANGE attributes, and bounds at most the next. */
+/**
+ * Throws unless the condition fixes all HASH attributes and the first RANGE attributes, and bounds at most the next.
+ */
 export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange {
   const attributes = schema.hash.length + schema.range.length;
   if (condition.length === 0) throw invalid("Conditions can be of length 1 or 2 only");

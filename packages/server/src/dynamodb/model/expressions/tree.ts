@@ -1,4 +1,6 @@
-/** Expressions after parsing, with their placeholders replaced. They are plain JSON, since they travel between nodes. */
+/**
+ * Expressions after parsing, with their placeholders replaced. They are plain JSON, since they travel between nodes.
+ */
 import { attributeOf, type AttributeValue, type Item } from "../values/value.js";
 
 /** A document path: an attribute's name, followed by keys of maps and indexes of lists. */

@@ -1,4 +1,7 @@
-/** An item as the value of its record: its canonical JSON, so that a read can send the stored bytes (design/formats/items.md). */
+/**
+ * An item as the value of its record: its canonical JSON, so that a read can send the stored bytes
+ * (design/formats/items.md).
+ */
 import type { Item } from "../values/value.js";
 
 export const ITEM_TYPE = "application/json";

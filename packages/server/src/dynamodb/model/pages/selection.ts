@@ -40,8 +40,8 @@ export interface Selection extends Asked {
 }
 
 /**
- * Checks what is asked against the table, and finds its index and key range. @throws DynamoError if the table or the
- * index cannot be read like this
+ * Checks what is asked against the table, and finds its index and key range.
+ * @throws DynamoError if the table or the index cannot be read like this
  */
 export function selectionOf(table: Table, asked: Asked): Selection {
   const { keyCondition, startKey, filter, projection = [] } = asked;

@@ -36,7 +36,9 @@ export function checkType({ name, type }: KeyAttribute, value: AttributeValue): 
   throw invalid(`Key attribute's data type should match its data type in table's schema: Key ${name}`);
 }
 
-/** The key of the one item that a WHERE names, and the rest of it. Undefined without an equality on each key attribute. */
+/**
+ * The key of the one item that a WHERE names, and the rest of it. Undefined without an equality on each key attribute.
+ */
 export function itemNamedBy(
   where: Condition | undefined,
   schema: KeySchema,

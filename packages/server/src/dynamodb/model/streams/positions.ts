@@ -43,7 +43,10 @@ export function iteratorText({ arn, position, fromMs }: ShardIterator, nowMs: nu
   return `${arn}|1|${Buffer.from(numbers.join(" ")).toString("base64url")}`;
 }
 
-/** Decodes a shard iterator. @throws DynamoError if it is invalid or has expired */
+/**
+ * Decodes a shard iterator.
+ * @throws DynamoError if it is invalid or has expired
+ */
 export function readIterator(text: string, nowMs: number): ShardIterator {
   const [, arn, place = ""] = ITERATOR.exec(text) ?? [];
   const [, page = NaN, offset = 0, madeAtMs = 0, fromMs = 0] =

@@ -1,4 +1,6 @@
-/** The records of a table's stream: what is stored of a change, and how GetRecords shows it (design/formats/stream.md). */
+/**
+ * The records of a table's stream: what is stored of a change, and how GetRecords shows it (design/formats/stream.md).
+ */
 import type { Recorder, StreamRecord } from "@kvorum/core";
 import { keyOf, namesOfKeys } from "../items/keys.js";
 import { attributesIn, equalStored, storedSize } from "../items/outline.js";

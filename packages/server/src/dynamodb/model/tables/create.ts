@@ -11,8 +11,8 @@ import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
 import { saysAvailable, tagsOf, type Tags } from "./tags.js";
 
 /**
- * Validates the request, and builds its table without a name and a bucket, which {@link named} adds. @throws
- * DynamoError
+ * Validates the request, and builds its table without a name and a bucket, which {@link named} adds.
+ * @throws DynamoError
  */
 export function newTable(request: CreateTable, { nowMs, unique }: Occasion): { table: Table; tags: Tags } {
   const { AttributeDefinitions: definitions, LocalSecondaryIndexes: local, StreamSpecification: stream } = request;

@@ -1,4 +1,7 @@
-/** What a restore copies of a table: its definition and tags, without the ids, names and times that belong to one table alone. */
+/**
+ * What a restore copies of a table: its definition and tags, without the ids, names and times that belong to one table
+ * alone.
+ */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { DynamoError, invalid } from "../errors.js";
@@ -57,8 +60,8 @@ export function definitionOf(table: Table, tags: Tags): TableDefinition {
 
 /**
  * A table with this definition: a new one, or `before` changed to match it. An existing table keeps its items, and also
- * each global index and the stream if they already match. @throws DynamoError if CreateTable would reject the
- * definition, or if `before` cannot be changed into it
+ * each global index and the stream if they already match.
+ * @throws DynamoError if CreateTable would reject the definition, or if `before` cannot be changed into it
  */
 export function tableWith(
   name: string,

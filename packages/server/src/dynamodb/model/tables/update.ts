@@ -9,7 +9,10 @@ import { checkDefinitions, checkIndexes, GLOBAL_INDEXES_MAX, globalIndexOf } fro
 import { keyAttributesOf, repeated } from "./schema.js";
 import { checkStreamMembers, streamsAfter } from "./stream-settings.js";
 
-/** Checks an UpdateTable for the errors that do not depend on the table. @throws DynamoError */
+/**
+ * Checks an UpdateTable for the errors that do not depend on the table.
+ * @throws DynamoError
+ */
 export function checkUpdate(request: UpdateTable): void {
   const { TableName: _name, AttributeDefinitions: definitions, GlobalSecondaryIndexUpdates, ...others } = request;
   const updates = GlobalSecondaryIndexUpdates ?? [];
@@ -73,7 +76,10 @@ export function isUpdating(request: UpdateTable): boolean {
   );
 }
 
-/** The table after an UpdateTable. @throws DynamoError if the request does not fit this table */
+/**
+ * The table after an UpdateTable.
+ * @throws DynamoError if the request does not fit this table
+ */
 export function updatedTable(table: Table, request: UpdateTable, occasion: Occasion): Table {
   const { BillingMode: mode, StreamSpecification: stream } = request;
   const isProvisioned = mode === undefined ? table.capacity.provisioned !== undefined : mode === "PROVISIONED";
@@ -147,8 +153,8 @@ function limitExceeded(what: string): DynamoError {
 }
 
 /**
- * The table with its TTL attribute enabled or disabled. @throws DynamoError if that changes nothing, or another
- * attribute is enabled
+ * The table with its TTL attribute enabled or disabled.
+ * @throws DynamoError if that changes nothing, or another attribute is enabled
  */
 export function withTtl(table: Table, attribute: string, isEnabled: boolean): Table {
   const { ttlAttribute: current } = table;

@@ -1,4 +1,6 @@
-/** Checks the values of a request, and returns them in their canonical form. What has that form already is not copied. */
+/**
+ * Checks the values of a request, and returns them in their canonical form. What has that form already is not copied.
+ */
 import { type DynamoError, echo, invalid, invalidParameter } from "../errors.js";
 import { asArray, asBoolean, asObject, asString, unreadable } from "../json.js";
 import { ATTRIBUTE_NAME_BYTES_MAX, ITEM_BYTES_MAX, NESTING_LEVELS_MAX, SUBSTITUTIONS_BYTES_MAX } from "../limits.js";
