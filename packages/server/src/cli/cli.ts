@@ -34,14 +34,14 @@ export interface KeyOptions extends ClientOptions {
   readonly sort?: string;
 }
 
-/** Options that all commands have that talk to a cluster. */
+/** The options of all commands that connect to a cluster. */
 export interface ClientOptions {
   readonly url?: string;
   readonly token?: string | undefined;
-  /** A file or folder with certificates. */
+  /** The path of the cluster's `ca.crt`, or of a directory with it and a client certificate. */
   readonly tls?: string;
   readonly json?: boolean;
-  /** Milliseconds. */
+  /** The request timeout, in milliseconds. */
   readonly timeout?: number;
 }
 
@@ -68,7 +68,7 @@ export class Cli {
     this.io.stderr.write(`${line}\n`);
   }
 
-  /** Says a warning, unless this command has said it before. */
+  /** Prints a warning on stderr, unless this command has printed the same one before. */
   warn(text: string): void {
     if (this.#warned.size < this.#warned.add(text).size) this.say(`warning: ${printable(text)}`);
   }
@@ -85,12 +85,12 @@ export class Cli {
 
   /** How many columns the output may use. */
   get width(): number {
-    // A pipe has no width of its own.
+    // A pipe has no width of its own, so `COLUMNS` applies to it.
     const asked = Number(this.io.env["COLUMNS"]);
     return !this.io.stdout.columns && Number.isInteger(asked) && asked > 0 ? asked : widthOf(this.io.stdout);
   }
 
-  /** What the command shows to the cluster, and how it knows the cluster. */
+  /** The token with which the command authenticates, and its TLS settings, from the options or the environment. */
   credentials(options: ClientOptions): { readonly token: string | undefined; readonly tls: TlsOptions | undefined } {
     const path = options.tls ?? typedPath(this.io.env["KVORUM_TLS"] ?? "");
     const token = this.tokenFor(options);
@@ -102,7 +102,7 @@ export class Cli {
     return this.io.invocation ?? "kvorum";
   }
 
-  /** A command for people to copy, such as `npx kvorum get`. */
+  /** Formats a command for the user to copy, such as `npx kvorum get`. */
   command(name: string): string {
     return `${this.invocation} ${name}`;
   }
@@ -121,13 +121,14 @@ export class Cli {
     }
   }
 
-  /** The API of the node that the options name. The caller closes its client. */
+  /** Creates the API of the node that the options name. The caller must close its `http` client. */
   apiOf(options: ClientOptions, connections: number): KvorumApi {
     const { timeout } = options;
-    // Some requests of a command, such as that for a table's name, take no timeout and get the node's.
+    // The idle timeout must also cover the node's default timeout, which applies to requests that carry none, such as
+    // the lookup of a table's name.
     const silenceMs = timeout === undefined ? SILENCE_MS : silenceAfter(Math.max(timeout, limits.requestTimeoutMs));
     const credentials = this.credentials(options);
-    // With --url the user asks this very node.
+    // With --url the user has chosen this very node, so there is no failover to another member.
     const findOther =
       options.url === undefined
         ? (url: string) => this.#otherMember(url, clusterOf(this.io.env, url), credentials)
@@ -144,11 +145,12 @@ export class Cli {
   }
 
   /**
-   * From now on `api` goes over to any of the present members, also with --url: for work that must outlast its node.
-   * Returns false if the node has not named them.
+   * Lets `api` fail over to any of the cluster's current members from now on, even with --url. That is for long work
+   * that must survive the loss of its node. Returns false if the node has not listed the members.
    */
   async keepToCluster(api: KvorumApi): Promise<boolean> {
-    // A token may lack the right to see the members. Any other trouble shows in the work's own requests.
+    // The token may lack the permission to see the members. Any other error of the node will show in the work's own
+    // requests.
     const view = await api.cluster().catch((error: unknown) => {
       if (error instanceof ConnectionError) throw error;
     });
@@ -171,7 +173,7 @@ export class Cli {
     return undefined;
   }
 
-  /** Finds a member of the same cluster that answers, if the one at `url` does not. */
+  /** Finds the URL of another member of the same cluster that responds, after the one at `url` has failed. */
   async #otherMember(
     url: string,
     known: KnownCluster | undefined,
@@ -179,16 +181,16 @@ export class Cli {
   ): Promise<string | undefined> {
     const urls = known?.urls ?? [];
     const at = urls.indexOf(url);
-    // Those before it have failed earlier, and may each take seconds to fail again.
+    // Try the members after `url` first. Those before it have failed earlier, and may each take seconds to fail again.
     for (const other of [...urls.slice(at + 1), ...urls.slice(0, Math.max(0, at))]) {
       const http = new HttpClient(other, { connections: 1, silenceMs: OTHER_SILENCE_MS, member: true, ...credentials });
       try {
-        // By now another cluster may have this address.
+        // Check the cluster's id, because a different cluster may have this address by now.
         if ((await new KvorumApi(http).cluster()).cluster !== known?.cluster) continue;
         this.say(`${url} is not responding; trying ${other}`);
         return other;
       } catch {
-        // It is down, too.
+        // This member is unreachable too, so try the next one.
       } finally {
         http.close();
       }
@@ -200,7 +202,8 @@ export class Cli {
   tokenFor(options: ClientOptions): string | undefined {
     const { env } = this.io;
     const given = options.token?.trim() ?? (env["KVORUM_TOKEN"]?.trim() || savedToken(env, urlOf(this.io, options)));
-    // Only for the node on this machine: the token is sent nowhere else.
+    // The token from the local data directory is used only if no URL was given, so that it is never sent to another
+    // machine.
     return given ?? (options.url === undefined && !env["KVORUM_URL"] ? tokenOfNode(env) : undefined);
   }
 }
@@ -211,14 +214,20 @@ export function urlOf({ env }: Io, { url, tls }: ClientOptions): string {
   return url?.trim() ?? (env["KVORUM_URL"]?.trim() || (isSecure ? local.replace("http:", "https:") : local));
 }
 
-/** Where the node serves HTTP whose settings are in this environment, as in its container. Undefined if they do not say. */
+/**
+ * The URL of the local node, from the value of its `KVORUM_HTTP`, which is set in a node's container. Undefined if that
+ * names no fixed port.
+ */
 function urlOfNode(http: string | undefined): string | undefined {
   const address = http === undefined ? undefined : parseAddress(http.trim());
   if (address === undefined || address.port === 0) return undefined;
   return `http://${formatAddress(isWildcard(address) ? { ...address, host: "127.0.0.1" } : address)}`;
 }
 
-/** Options for a command that is about one node: if it does not answer, no other one is asked. */
+/**
+ * Pins the options to one node, for a command that is about that node. If it does not respond, the command does not
+ * fail over to another.
+ */
 export function ofOneNode<T extends ClientOptions>(cli: Cli, options: T): T {
   return { ...options, url: urlOf(cli.io, options) };
 }
@@ -228,7 +237,7 @@ export function addCommand(program: Command, name: string, description: string):
   return program.command(name).description(description).version(version);
 }
 
-/** Adds a command that talks to a cluster. */
+/** Adds a command that connects to a cluster, with the {@link ClientOptions}. */
 export function addClientCommand(program: Command, name: string, description: string): Command {
   return addCommand(program, name, description)
     .option("--url <url>", `the HTTP address of any node (default: KVORUM_URL, or ${DEFAULT_URL})`)
@@ -243,12 +252,12 @@ export function addClientCommand(program: Command, name: string, description: st
     .option("--json", "print the result as one JSON document, in the format of the HTTP API");
 }
 
-/** For every command that names a key. */
+/** The option `--sort`, which every command that names a key has. */
 export function sortOption(): Option {
   return new Option("--sort <sort>", "the item's sort key, in an ordered bucket (default: the empty string)");
 }
 
-/** Adds the options that say how many replies a request needs. */
+/** Adds the quorum options `--r` or `--w`, with `--strict` and `--timeout`. */
 export function addQuorumOptions(command: Command, kinds: readonly ("r" | "w")[]): Command {
   const what = {
     r: "how many replicas must respond to the read",
@@ -264,7 +273,7 @@ export function addTimeoutOption(command: Command): Command {
   return command.addOption(new Option("--timeout <duration>", "the request timeout, such as 2s").argParser(timeout));
 }
 
-/** A whole number from `from` to `to`. */
+/** Creates the parser for an option that takes a whole number from `from` to `to`. */
 export function wholeNumber(from: number, to: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,15}$/.test(text.trim()) ? Number(text) : Number.NaN;
@@ -273,14 +282,14 @@ export function wholeNumber(from: number, to: number): (text: string) => number 
   };
 }
 
-/** Milliseconds that a request may take. */
+/** Parses the value of `--timeout` into milliseconds. */
 function timeout(text: string): number {
   const ms = duration(text);
   if (ms <= limits.requestTimeoutMaxMs) return ms;
   throw new InvalidArgumentError(`It is at most ${formatDuration(limits.requestTimeoutMaxMs)}.`);
 }
 
-/** Milliseconds of a duration above zero. */
+/** Parses an option's duration, which must be above zero, into milliseconds. */
 export function duration(text: string): number {
   const ms = parseDuration(text);
   if (ms !== undefined && ms > 0) return ms;

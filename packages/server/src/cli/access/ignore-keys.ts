@@ -3,10 +3,16 @@ import { existsSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";
 
-/** A folder with one of these is taken for the root of a build, where alone Docker reads `.dockerignore`. */
+/**
+ * A directory with one of these files is taken for the root of a Docker build context. Docker reads `.dockerignore`
+ * only there.
+ */
 const BUILD_SIGNS = [".dockerignore", "Dockerfile", "Containerfile", ".git"];
 
-/** The files that must name the keys in `dir`, with their lines. An image may need its `tls.key`, but never `ca.key`. */
+/**
+ * The ignore files that must list the private keys in `dir`, each with its lines. Git ignores both keys. Docker ignores
+ * only `ca.key`, because an image may need its `tls.key`.
+ */
 export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, readonly string[]> {
   const files = new Map([[join(dir, ".gitignore"), ["ca.key", "tls.key"]]]);
   for (const folder of foldersOfProject(resolve(cwd, dir), cwd)) {
@@ -16,7 +22,10 @@ export function ignoreFilesFor(dir: string, cwd: string): ReadonlyMap<string, re
   return files;
 }
 
-/** `dir` and the folders above it, up to the root of its checkout. Outside of a checkout, up to `cwd` at most. */
+/**
+ * `dir` and its parent directories, up to the root of its Git checkout. Outside of a checkout, only the parents within
+ * `cwd` count.
+ */
 function foldersOfProject(dir: string, cwd: string): readonly string[] {
   const folders = [];
   for (let folder = dir; folder !== dirname(folder); folder = dirname(folder)) {
@@ -26,7 +35,7 @@ function foldersOfProject(dir: string, cwd: string): readonly string[] {
   return folders.filter((folder) => folder === dir || `${folder}${sep}`.startsWith(`${cwd}${sep}`));
 }
 
-/** Appends the lines that the file lacks. Returns whether there were any. */
+/** Appends those of `lines` that the file lacks. Returns whether it has changed the file. */
 export async function addLines(path: string, lines: readonly string[]): Promise<boolean> {
   const text = existsSync(path) ? await readFile(path, "utf8") : "";
   const missing = lines.filter((line) => !text.split(/\r?\n/).includes(line));

@@ -1,8 +1,8 @@
-/** Keeps tokens out of the list of processes, which every user of the machine can read. */
+/** Keeps tokens out of the process list (`ps`), which every user of the machine can read. */
 
 const SECRET_OPTION = /^(--(?:join-|link-)?token)(=.*)?$/s;
 
-/** The command line with `*` in place of each token. Undefined if it has none. */
+/** The command line with `*` in place of each token. Undefined if it contains no token. */
 export function titleWithoutSecrets(args: readonly string[]): string | undefined {
   if (!args.some((each) => SECRET_OPTION.test(each))) return undefined;
   const shown = args.map((each, at) => {

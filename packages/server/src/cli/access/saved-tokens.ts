@@ -14,7 +14,10 @@ export function savedToken(env: Io["env"], url: string): string | undefined {
   return saved[url] ?? Object.entries(saved).findLast(([other]) => nodeAt(other) === nodeAt(url))?.[1];
 }
 
-/** A text that is equal for all spellings of a node's URL. The scheme counts: a token for `https:` is never sent unencrypted. */
+/**
+ * Normalizes a node's URL, so that all its spellings are equal. The scheme is kept, so that a token saved for `https:`
+ * is never sent unencrypted.
+ */
 function nodeAt(url: string): string {
   const whole = url.includes("://") ? url : `http://${url}`;
   if (!URL.canParse(whole)) return url;
@@ -23,8 +26,9 @@ function nodeAt(url: string): string {
 }
 
 /**
- * The administrator's token in the data folder of the node on this machine, as in its container: who can read the folder may do everything anyway.
- * Undefined if the environment names no folder, or if another member has founded the cluster.
+ * Reads the administrator's token from the data directory in `KVORUM_DATA`, as in a node's container. That grants
+ * nothing new, because a user who can read the directory has full access anyway. Undefined if the variable is not set,
+ * or if the directory has no token because another member bootstrapped the cluster.
  */
 export function tokenOfNode(env: Io["env"]): string | undefined {
   const folder = env["KVORUM_DATA"];
@@ -36,7 +40,7 @@ export function tokenOfNode(env: Io["env"]): string | undefined {
   }
 }
 
-/** Undefined removes the token. Returns the path of the file. */
+/** Saves the token for a URL, or removes the saved one if `token` is undefined. Returns the path of the file. */
 export function saveToken(env: Io["env"], url: string, token: string | undefined): string {
   const path = pathFor(env);
   const others = Object.fromEntries(
@@ -57,7 +61,7 @@ function pathFor(env: Io["env"]): string {
   return join(env["XDG_CONFIG_HOME"] || join(env["HOME"] || homedir(), ".config"), "kvorum", "tokens.json");
 }
 
-/** A file that is missing or damaged contains no tokens. */
+/** Reads the saved tokens. A missing or damaged file counts as empty. */
 function readTokens(path: string): Saved {
   try {
     const found: unknown = JSON.parse(readFileSync(path, "utf8"));

@@ -1,4 +1,4 @@
-/** `--tls`: what a command needs to talk to a cluster over TLS. */
+/** `--tls`: reads the certificates that a command needs to reach a cluster over TLS. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsOptions } from "@kvorum/client";
@@ -6,8 +6,9 @@ import { checkTls, type PemFile, type TlsFiles } from "@kvorum/client/internal/t
 import { messageOf, usageError } from "../../terminal/exit.js";
 
 /**
- * `path` is the certificate of the cluster's authority, or a folder with it as `ca.crt`. If the folder also has `tls.crt`
- * and `tls.key`, the command shows this certificate. @throws CliError
+ * `path` is the certificate of the cluster's certificate authority, or a directory that has it as `ca.crt`. If the
+ * directory also has `tls.crt` and `tls.key`, the command presents them as its client certificate.
+ * @throws CliError
  */
 export function readTls(path: string, hasToken = false): TlsOptions {
   try {

@@ -1,11 +1,13 @@
-/** `kvorum backup-key`, and the key file that `restore` takes. It is a file of the tool `age-keygen`, too. */
+/**
+ * `kvorum backup-key`, and the key file that `restore --key` reads. The file has the format of the tool `age-keygen`.
+ */
 import { readFile, writeFile } from "node:fs/promises";
 import type { KeyObject } from "node:crypto";
 import { ConfigError } from "../../config/config-error.js";
 import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
 import { drawKeys, parseIdentities } from "../../backups/cluster/age/age-keys.js";
 
-/** Writes a new secret key to a file that must not exist. Returns the public one. */
+/** Writes a new secret key to a file that must not exist yet. Returns the public key. */
 export async function makeKey(path: string): Promise<string> {
   const { recipient, identity } = drawKeys();
   const text = `# created: ${new Date().toISOString()}\n# public key: ${recipient}\n${identity}\n`;

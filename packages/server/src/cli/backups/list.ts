@@ -1,4 +1,4 @@
-/** `kvorum backups`: what is in a place, and how much of it can be restored. */
+/** `kvorum backups`: lists the backups at a destination, and how much of each can be restored. */
 import { bytesOf, listBackups } from "../../backups/cluster/catalog.js";
 import { lackOf } from "../../backups/cluster/choose.js";
 import { isGood } from "../../backups/cluster/coverage.js";
@@ -19,7 +19,8 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   const { unreadable } = place;
   const judged: Judged[] = [];
   for (const each of place.backups) judged.push(await place.judge(each));
-  // A backup that another process has pruned while its files were read is not damaged.
+  // List the backups again, and drop those that another process has pruned while we read their files. They would seem
+  // damaged.
   const still = await listBackups(place.store);
   const backups = judged.filter(({ name }) => still.includes(name));
   const flawed = backups.filter(({ isDamaged, state }) => isDamaged || !isGood(state));

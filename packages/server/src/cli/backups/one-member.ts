@@ -1,6 +1,6 @@
 /**
- * `restore D` and `check --data D` after `backup --url U --to D`. That backup holds the whole cluster, but scripts that
- * back up one node after the other mean the member at U.
+ * `restore D` and `check --data D` after `backup --url U --to D`. That backup holds the whole cluster, but a script
+ * that backs up one node after the other means the member at U. So these commands work on that member alone.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -12,12 +12,15 @@ import { printable } from "../../terminal/output.js";
 import { chosen, restoreFrom, type ChoiceOptions } from "./restore.js";
 import { inScratch } from "./scratch.js";
 
-/** Whether `folder` holds the backups of a cluster, and is not a copy of one data folder. */
+/** Whether `folder` is a backup destination with the backups of a cluster, rather than a copy of one data directory. */
 export function isPlace(folder: string): boolean {
   return folder.startsWith("s3://") || (!existsSync(join(folder, FORMAT_FILE)) && existsSync(join(folder, "backups")));
 }
 
-/** The member, and the name of the backup. It may be a fragment, because the other members are not asked for. */
+/**
+ * Finds the member that the backup command reached at its `--url`, and the backup's name. A backup that lacks other
+ * members is accepted, because only this one is needed.
+ */
 export async function memberAtUrl(
   cli: Cli,
   options: ChoiceOptions,

@@ -1,6 +1,6 @@
 /**
- * `kvorum restore --rehearse`: restores a backup into a temporary folder, starts its members on this machine, and says
- * what they have. So a backup is known to come back before it is needed.
+ * `kvorum restore --rehearse`: restores a backup into a temporary directory, starts its members on this machine, and
+ * reports what they hold. So an operator knows that a backup can be restored before it is needed.
  */
 import type { RestoredToken } from "@kvorum/core";
 import { bytesOf } from "../../backups/cluster/catalog.js";
@@ -46,7 +46,8 @@ export async function rehearsed(
       members.push({ name, keys, bytes, damages: damagedRecords.length + damagedFacts.length + problems.length });
     }
     tokens = await settleTokens(cli, restored);
-    // Counting is repeated: for a moment after it has settled, a member may still refuse to list a partition.
+    // Counting is retried, because for a moment after the cluster has settled, a member may still refuse to list a
+    // partition.
     return await withScratchCluster(cli, restored, found.backup.at, (api) => patiently(cli, () => counted(cli, api)));
   };
   const buckets = await inScratch(cli, rehearse, { bytes: bytesOf(found.backup) });
@@ -80,7 +81,10 @@ export async function rehearsed(
   await cli.print(`${lines.join("\n")}\n`);
 }
 
-/** Lists all keys, because the counts of `/v1/buckets` are only those of the fullest member. */
+/**
+ * Counts the keys of each bucket by listing them all, because the counts in `/v1/buckets` are only those of the fullest
+ * member.
+ */
 async function counted(cli: Cli, api: KvorumApi): Promise<readonly Bucket[]> {
   const buckets: Bucket[] = [];
   for (const { name } of (await api.json<{ buckets: readonly Bucket[] }>("/v1/buckets")).buckets) {

@@ -1,6 +1,7 @@
 /**
- * `kvorum restore --bucket` and `--table`: brings one of them from a backup into a running cluster. The backup runs as a
- * scratch cluster, and the live one changes only after all of the bucket or table was read from there (I973).
+ * `kvorum restore --bucket` and `--table`: restores one of them from a backup into a running cluster. The backup is
+ * started as a temporary cluster (scratch-cluster.ts). The live cluster changes only after the whole bucket or table
+ * was read from there, so an unreadable backup changes nothing (I973).
  */
 import type { LinkStatus } from "@kvorum/core";
 import { narrowingText, quote } from "@kvorum/core/checks";
@@ -30,7 +31,7 @@ import { noteFinished, noteUnfinished, readUnfinished } from "../../live-restore
 
 export interface LiveOptions extends ChoiceOptions, ClientOptions {
   readonly noun: Collection["noun"];
-  /** In the backup. */
+  /** The name of the bucket or table in the backup. `as` is its name in the live cluster, if that differs. */
   readonly name: string;
   readonly as?: string | undefined;
   readonly replace?: boolean | undefined;
@@ -56,9 +57,15 @@ export async function restoreLive(cli: Cli, options: LiveOptions): Promise<void>
 }
 
 class LiveRestore {
-  /** Whether this command continues an interrupted one that had found the target empty. */
+  /**
+   * Whether this command continues an interrupted restore that began with an empty target. The target may then have
+   * keys without `--replace`.
+   */
   #isResumed = false;
-  /** Set once the target may have changed: what the user must do to finish. */
+  /**
+   * The advice on how to finish an interrupted restore. It is set from the moment at which the target may have changed,
+   * until the restore is complete.
+   */
   #howToFinish: string | undefined;
 
   constructor(
@@ -71,7 +78,8 @@ class LiveRestore {
     const { cli, options, target } = this;
     await cli.keepToCluster(target.api);
     const choice = await this.#choose();
-    // This is checked again later. Here it spares the user the wait for the backup.
+    // Refuse a target that has keys now, to spare the user the wait for the backup's download. `#restore` checks this
+    // again.
     const standing = await target.describe();
     if (!this.#mayHaveKeys && standing !== undefined && (await hasKeys(target.api, standing))) throw this.#notEmpty();
     const { backup, state } = choice.found;
@@ -92,7 +100,10 @@ class LiveRestore {
     return this.options.replace === true || this.options.dryRun === true || this.#isResumed;
   }
 
-  /** `--replace` would delete the keys that a flawed backup lacks, so the user must accept each flaw. */
+  /**
+   * Chooses the backup: that of an interrupted restore if there is one. The user must explicitly accept an older,
+   * damaged or incomplete backup, because `--replace` would delete the keys that it lacks.
+   */
   async #choose(): Promise<Choice> {
     const { cli, options, target } = this;
     const noted = await readUnfinished(target);
@@ -170,7 +181,7 @@ class LiveRestore {
     return counts;
   }
 
-  /** Shows the plan with its warnings. Returns the names of the target's links. */
+  /** Prints the plan with its warnings. Returns the names of the links that replicate the target to other sites. */
   async #show(sync: Sync, plan: Plan, { found }: Choice, replaces: boolean): Promise<readonly string[]> {
     const { cli, options, target } = this;
     const lines = planLines(target, plan, replaces);
@@ -200,7 +211,10 @@ class LiveRestore {
     return links;
   }
 
-  /** The caller of a narrow link would refuse some of the writes, and the restore would stop half-way. */
+  /**
+   * Refuses a restore that would change keys which a read-only or prefix-limited link protects at this site. The nodes
+   * would refuse those writes, and the restore would stop half-way.
+   */
   async #requireWritable(sync: Sync, plan: Plan, link: LinkStatus): Promise<void> {
     const { name, prefix, readOnly } = link;
     if (!prefix && !readOnly) return;
@@ -249,7 +263,7 @@ class LiveRestore {
   }
 }
 
-/** What the user may lose by restoring a backup that is not whole. */
+/** For messages: what the user may lose by restoring a backup that is not `whole`. */
 function riskOf(state: Choice["found"]["state"]): string {
   return isGood(state)
     ? "The other members have every write, except some with w=1 or that fallbacks took"
@@ -269,10 +283,14 @@ function checkName(noun: Collection["noun"], name: string): void {
   refuseInternal(name);
 }
 
-/** The source, as the backup has it. @throws CliError with the names that the backup has instead */
+/**
+ * Reads the settings of the bucket or table in the backup.
+ * @throws CliError if the backup lacks it, with the names that it has instead
+ */
 async function described(cli: Cli, source: Collection): Promise<Described> {
   const { api, noun, name } = source;
-  // For a moment after it has settled, a member may still refuse to answer for a partition.
+  // This is retried, because for a moment after the cluster has settled, a member may still refuse requests for a
+  // partition.
   const { found, buckets } = await patiently(cli, async () => {
     const list = await api.json<{ buckets: { name: string; table?: string }[]; partial?: true }>("/v1/buckets");
     if (list.partial === true) return "not all members have listed their buckets";

@@ -1,4 +1,4 @@
-/** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
+/** Finds the backup that `kvorum restore --from` is to use, and restores data directories from it. */
 import type { KeyObject } from "node:crypto";
 import { advice } from "@kvorum/core/checks";
 import { ConfigError } from "../../config/config-error.js";
@@ -41,7 +41,10 @@ export interface RestoredFrom extends Pick<Judged, "state" | "missing">, Pick<Ba
   readonly backup: string;
 }
 
-/** Chooses the backup, and says which newer ones it passes over, and which other clusters the place has. */
+/**
+ * Chooses the backup. It tells the user which newer backups it skips, and which other clusters have backups at the
+ * destination.
+ */
 export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, "orFlawed"> = {}): Promise<Choice> {
   const { from, at, cluster, key } = options;
   const identities = await readKeys(key);
@@ -57,7 +60,8 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
       ({ name, backup }) => `${backup.cluster} (${name}, ${formatBytes(bytesOf(backup))})`,
     );
     const text = `${store.place} has backups of the clusters ${clusters.join(" and ")}`;
-    // After all disks were lost, the newest backups may be those of an empty cluster that came up in its place.
+    // After all disks were lost, an empty cluster may have started in place of the old one, and taken the newest
+    // backups. So a much smaller backup is not chosen silently.
     if (at === undefined && others.some(({ backup }) => bytesOf(backup) > 2 * bytesOf(found.backup))) {
       throw usageError(`${text}. The newest is much smaller than an older one: choose with --cluster`);
     }
@@ -68,7 +72,7 @@ export async function chosen(cli: Cli, options: ChoiceOptions, wish: Pick<Wish, 
 
 export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promise<RestoredFrom> {
   const { data, member, newCluster } = options;
-  // A member that returns to its cluster needs only the cluster's id, which any backup has.
+  // A member that rejoins its running cluster needs only the cluster's id, which even an incomplete backup has.
   const isJoining = member !== undefined && newCluster === undefined;
   const choice = await chosen(cli, options, { orFlawed: isJoining });
   const { name, state, missing, isDamaged, backup } = choice.found;
@@ -78,7 +82,8 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
     for (const each of missing) {
       cli.say(`${printable(each.name)} is not in this backup: ${advice.notInBackup}`);
     }
-    // The caller may have seen this backup when it was better.
+    // The user has named this backup with `--at`, and may have chosen it before it was damaged. So the exit code
+    // reports the loss.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;
   }
   if (!isJoining && !isGood(state)) cli.exit = exitCodes.partial;
@@ -87,7 +92,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
 
 type Target = Pick<RestoreBackupOptions, "data" | "member" | "newCluster">;
 
-/** Says which backup it is, and restores its data. */
+/** Tells the user which backup is being restored and what it lacks, and restores its data. */
 export async function fetched(cli: Cli, choice: Choice, target: Target): Promise<readonly Restored[]> {
   const { found } = choice;
   const { at, cluster } = found.backup;
@@ -96,7 +101,10 @@ export async function fetched(cli: Cli, choice: Choice, target: Target): Promise
   return await fetchedMembers(cli, choice, target);
 }
 
-/** Restores the data of a backup, and shows how far that is. @throws ConfigError if the key is missing */
+/**
+ * Restores the data of a backup, with a progress bar. @throws ConfigError if the backup is encrypted and no key was
+ * given
+ */
 export async function fetchedMembers(cli: Cli, choice: Choice, target: Target): Promise<readonly Restored[]> {
   const { found, identities } = choice;
   const { recipients, members } = found.backup;
@@ -107,7 +115,7 @@ export async function fetchedMembers(cli: Cli, choice: Choice, target: Target): 
   const bar = progressBar(cli.io.stderr, bytesOf({ ...found.backup, members: wanted }));
   let current: string | undefined;
   const onFetched = (member: string, bytes: number): void => {
-    // A log gets a line for each member instead of the bar.
+    // Without a terminal there is no progress bar, so print one line for each member.
     if (member !== current && cli.io.stderr.isTTY !== true) cli.say(`fetching ${printable(member)}`);
     current = member;
     bar.advance(bytes, () => printable(member));

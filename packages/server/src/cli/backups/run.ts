@@ -17,7 +17,7 @@ import { sourcesOf } from "./sources.js";
 
 export interface ClusterBackupOptions extends ClientOptions, Retention {
   readonly to: string;
-  /** Milliseconds. */
+  /** The interval between backups, in milliseconds. */
   readonly every?: number;
   readonly encryptTo?: readonly string[];
   readonly verify?: boolean;
@@ -25,18 +25,18 @@ export interface ClusterBackupOptions extends ClientOptions, Retention {
 
 interface Destination {
   readonly store: BackupStore;
-  /** As this process last saw it, so that each backup fetches only the catalogs that are new. */
+  /** The destination as this process last saw it, so that each backup downloads only the catalogs that are new. */
   earlier?: Place;
 }
 
 /**
- * After a failure the next attempt comes this soon, or after `--every` if that is shorter. The pause doubles with each
- * partial backup in a row, so that those that are kept span more than some minutes.
+ * The pause before the next attempt after a failed or incomplete backup, unless `--every` is shorter. It doubles with
+ * each incomplete backup in a row, so that the backups which `--keep` retains span more than a few minutes.
  */
 const RETRY_MS = 60_000;
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE_MS = 1_000;
-/** The longest time that a timer of Node.js can wait is 24 days. */
+/** Longer waits are divided into steps of one day, because a timer of Node.js can wait at most 24 days. */
 const WAIT_MS_MAX = 86_400_000;
 
 export async function backUpCluster(cli: Cli, options: ClusterBackupOptions): Promise<void> {
@@ -82,8 +82,8 @@ async function isDue(dueMs: number, stop: StopRequest): Promise<boolean> {
 }
 
 /**
- * A process that is restarted goes on in the rhythm of this cluster's last backup, if that one is whole and not from the
- * future. Otherwise a backup is due now.
+ * When the first backup of `--every` is due, in ms since the epoch. A restarted process keeps the schedule of this
+ * cluster's last backup, if that one is `whole` and not from the future. Otherwise a backup is due at once.
  */
 async function firstDueMs(cli: Cli, destination: Destination, options: ClientOptions, every: number): Promise<number> {
   const place = (destination.earlier = await Place.read(destination.store));
@@ -95,7 +95,10 @@ async function firstDueMs(cli: Cli, destination: Destination, options: ClientOpt
   return last.backup.at + every;
 }
 
-/** Each attempt lists the members anew. The last is kept in any case: a torn backup is better than none. */
+/**
+ * Takes a backup, and retries with a fresh list of members if their snapshots do not show one moment. The last attempt
+ * is kept in any case, because a `torn` backup is better than none.
+ */
 async function attempted(cli: Cli, destination: Destination, options: ClusterBackupOptions): Promise<TakenBackup> {
   const { encryptTo: recipients = [], verify = false } = options;
   for (let attempt = 1; ; attempt++) {

@@ -1,6 +1,7 @@
 /**
- * Runs the members of a backup in this process, as a cluster that is only read (I970). Reading through a cluster gives
- * the same answers as the original gave: it merges the replicas, and finishes the transactions that the backup interrupted.
+ * Runs the members of a backup in this process, as a temporary (*scratch*) cluster that is only read (I970). Reading
+ * through a cluster gives the same results as the original gave: it merges the replicas, and finishes the transactions
+ * that the backup interrupted.
  */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,15 +17,21 @@ import type { Cli } from "../cli.js";
 import { failedError, messageOf } from "../../terminal/exit.js";
 import { plural, printable } from "../../terminal/output.js";
 
-/** The start fails if the members get no further for so long. */
+/** The scratch cluster's start fails if its members make no progress for this long. */
 const STUCK_MS = 2 * 60_000;
-/** A hint may wait for a member that the backup lacks, so a hint that stays does not fail the start. */
+/**
+ * How long to wait for hinted handoff that makes no progress. The restore then continues with a warning, because a hint
+ * may be waiting for a member that the backup lacks.
+ */
 const HINTS_STUCK_MS = 10_000;
 const TELL_MS = 5_000;
 const LOOK_MS = 100;
 const CONNECTIONS = 16;
 
-/** `atMs`: the time of the backup. `work` gets the API of one member. */
+/**
+ * Starts the restored members, calls `work` with the API of one of them, and stops them again. `atMs` is the time of
+ * the backup, at which their clocks stand still.
+ */
 export async function withScratchCluster<T>(
   cli: Cli,
   restored: readonly Restored[],
@@ -36,7 +43,8 @@ export async function withScratchCluster<T>(
   const scratch: Scratch = { atMs, peers: new Set() };
   const start = async (member: Restored, seeds: readonly string[]): Promise<void> => {
     const config = { ...configOf(member, seeds, restored.length), scratch };
-    // The cluster may have asked for tokens that we do not have. So this one always does, and gives us one.
+    // The backed-up cluster may require tokens that we do not have. So the scratch cluster always requires tokens, and
+    // its first member writes a new administrator's token for us.
     nodes.push(await cli.services.runNode({ ...config, auth: true, newAdminToken: seeds.length === 0 }, () => {}));
   };
   try {
@@ -47,7 +55,7 @@ export async function withScratchCluster<T>(
     for (const started of await Promise.allSettled(others.map((member) => start(member, seeds))))
       if (started.status === "rejected") throw started.reason;
     const token = (await readFile(join(first.data, ADMIN_TOKEN_FILE), "utf8")).trim();
-    // The user's certificates and token are those of the live cluster.
+    // Override the user's token and certificates, which belong to the live cluster.
     apis.push(
       ...nodes.map(({ httpAddress }) => cli.apiOf({ url: `http://${httpAddress}`, token, tls: "" }, CONNECTIONS)),
     );
@@ -63,7 +71,10 @@ export async function withScratchCluster<T>(
   }
 }
 
-/** The members share this machine's memory. They also share one thread, so many of them gossip less often. */
+/**
+ * The configuration of one scratch member. All members share this machine's memory. They also share one thread, so the
+ * more there are, the less often each gossips.
+ */
 function configOf(
   { name, data }: Restored,
   seeds: readonly string[],
@@ -79,7 +90,8 @@ function configOf(
     gossipInterval: `${Math.max(100, 25 * members)}ms`,
     handoffInterval: "200ms",
   });
-  // The hints for a missing member wait for the life of a message. A short one is safe here, because no client writes and nothing is reaped.
+  // The hints for a missing member are handed over only after `messageLifeMs`. A short time is safe here, because no
+  // client writes and no tombstones are collected.
   return { ...config, messageLifeMs: 1_000, reapIntervalMs: 24 * 3_600_000 };
 }
 
@@ -88,7 +100,10 @@ async function built(cli: Cli, nodes: readonly RunningNode[]): Promise<undefined
   await Promise.all(nodes.map((node) => node.built)).finally(() => clearInterval(telling));
 }
 
-/** Repeats `attempt` while it fails or says what it waits for, and tells the user that. */
+/**
+ * Retries `attempt` while it throws, or returns a text that says what it is waiting for, and prints that text every few
+ * seconds. It gives up when the text has not changed for {@link STUCK_MS}.
+ */
 export async function patiently<T extends object>(cli: Cli, attempt: () => Promise<T | string>): Promise<T> {
   let last = "";
   let changedMs = performance.now();
@@ -109,7 +124,10 @@ export async function patiently<T extends object>(cli: Cli, attempt: () => Promi
   }
 }
 
-/** What the cluster still waits for. It would wait for ever for members that the backup lacks, so those are removed. */
+/**
+ * What the scratch cluster is still waiting for; undefined once it has settled. It also removes the members that the
+ * backup lacks, for which the cluster would wait forever.
+ */
 async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): Promise<string | undefined> {
   const views: ClusterView[] = await Promise.all(apis.map((api) => api.cluster()));
   const members = views.flatMap((view) => view.members);
@@ -127,7 +145,10 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
   return views.every(({ settled }) => settled) ? undefined : "the members do not agree on the ring yet";
 }
 
-/** A write that fallbacks took is on none of its owners until its hint is delivered, so a read would miss it. */
+/**
+ * Waits for hinted handoff. A write that only fallbacks have stored is on none of its owners until its hint is
+ * delivered, so a read would miss it.
+ */
 async function hintsDelivered(cli: Cli, apis: readonly KvorumApi[]): Promise<void> {
   let fewest = Infinity;
   let changedMs = 0;

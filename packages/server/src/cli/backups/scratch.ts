@@ -1,4 +1,7 @@
-/** A temporary folder for restored data. The data is not encrypted there, so the folder must not outlive the command. */
+/**
+ * A temporary directory for restored data. The data is not encrypted there, so the directory must not outlive the
+ * command.
+ */
 import { spawn } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { mkdtemp, readdir, rename, rm, statfs } from "node:fs/promises";
@@ -12,14 +15,20 @@ import { exitCodes } from "../../terminal/exit.js";
 import { formatBytes } from "../../terminal/output.js";
 
 const PREFIX = "kvorum-rehearsal-";
-/** The command locks this file while it runs. No member can have its name. */
+/**
+ * The name of a file that the command locks while it uses the directory. The space keeps it apart from the members'
+ * subdirectories, whose names cannot have one.
+ */
 const LOCK = ".in use";
-/** The system closes this program's stdin when the command ends, also after `kill -9`. */
+/**
+ * The program of the janitor: a child process that deletes the directory when its stdin closes. The system closes that
+ * pipe when the command ends, also after `kill -9`.
+ */
 const JANITOR = `process.stdin.resume().on("close", () =>
   require("node:fs").rmSync(process.argv[1], { recursive: true, force: true, maxRetries: 5 }))`;
 
 export interface ScratchOptions {
-  /** The space that the work needs at least. */
+  /** The free disk space that the work needs at least. */
   readonly bytes?: number;
   /** Called after a signal, just before the process ends. */
   readonly onStop?: () => void;
@@ -32,13 +41,13 @@ export async function inScratch<T>(
 ): Promise<T> {
   await removeLeftovers();
   const folder = await newFolder(bytes);
-  // It has a process group of its own, so that it survives a signal to the command's group.
+  // The janitor gets a process group of its own, so that it survives a signal to the command's group.
   const janitor = spawn(process.execPath, ["-e", JANITOR, folder], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
     env: {},
   }).on("error", () => undefined);
-  // Synchronous, so that `work` writes nothing more.
+  // The removal is synchronous, so that `work` cannot write new files in between.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   process.once("exit", remove);
   const forget = cli.io.onSignal(() => {
@@ -49,7 +58,8 @@ export async function inScratch<T>(
   });
   let unlock: Unlock | undefined;
   try {
-    // The file gets its name only when it is locked, or another command could take the folder for a leftover.
+    // The lock file is renamed only when it is locked. Otherwise another command could find it unlocked, and delete the
+    // directory as a leftover.
     unlock = await lockFile(join(folder, `${LOCK} soon`), true);
     await rename(join(folder, `${LOCK} soon`), join(folder, LOCK));
     return await work(folder);
@@ -78,7 +88,10 @@ async function newFolder(bytes: number): Promise<string> {
   return await mkdtemp(join(tmpdir(), `${PREFIX}${process.pid}-`)).catch(refuse);
 }
 
-/** Removes the folders of commands that died with their janitors, as in a power cut. Those of other users can't be removed, and stay. */
+/**
+ * Removes the directories of commands that died together with their janitor processes, as in a power failure. Those of
+ * other users cannot be removed, and stay.
+ */
 async function removeLeftovers(): Promise<void> {
   for (const name of await readdir(tmpdir()).catch(() => [])) {
     const [, pid] = new RegExp(`^${PREFIX}(\\d+)-\\w{6}$`).exec(name) ?? [];
@@ -88,7 +101,10 @@ async function removeLeftovers(): Promise<void> {
   }
 }
 
-/** The lock is better evidence than the process id, which another process may have after a reboot or in a new container. */
+/**
+ * Whether a command still uses the directory. Its lock is better evidence than its process id, which another process
+ * may have after a reboot or in a new container.
+ */
 async function isInUse(folder: string, pid: number): Promise<boolean> {
   if (!existsSync(join(folder, LOCK))) return isRunning(pid);
   const unlock = await lockFile(join(folder, LOCK));

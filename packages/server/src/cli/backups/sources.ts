@@ -1,6 +1,6 @@
 /**
- * Finds the members to back up. Each is asked who it is and whom it knows: another node may have a member's address by
- * now, and the member at `--url` may not have heard of one that has joined.
+ * Finds the members to back up. Each is asked for its identity and its list of members, because another node may have
+ * taken over a member's address, and the member at `--url` may not have heard of one that has just joined.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterView, CutView, MemberView } from "@kvorum/core";
@@ -10,7 +10,7 @@ import type { BackupOptions, BackupSource } from "../../backups/cluster/take-bac
 import { KvorumApi } from "../../rest-client/api.js";
 import { CliError, messageOf } from "../../terminal/exit.js";
 
-/** A member sends one backup at a time. We wait so long for that of another process to end. */
+/** A member sends one snapshot at a time. This is how long we wait for another process's download to end. */
 const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
 
@@ -22,7 +22,8 @@ export async function sourcesOf(
   const { cluster, node: via } = first;
   const { protocol } = new URL(api.http.url);
   const connect = ({ name, http }: MemberView): KvorumApi => {
-    // Behind a tunnel or a published port, --url reaches a member whose own address does not.
+    // Keep using `--url` for its member: behind a tunnel or a published container port, that member's own address may
+    // be unreachable from here.
     const url = name === via ? api.http.url : `${protocol}//${http}`;
     return new KvorumApi(api.http.toMember(name, url));
   };
@@ -55,7 +56,10 @@ function cutAt(api: KvorumApi): Promise<CutView> {
   return api.backupCut().finally(() => api.http.close());
 }
 
-/** The member's own view of the cluster, or why it can't be backed up. */
+/**
+ * Asks a member for its own view of the cluster. Returns a text instead if the member cannot be backed up, with the
+ * reason.
+ */
 async function viewOf(
   member: MemberView,
   first: ClusterView,
@@ -70,20 +74,24 @@ async function viewOf(
     if (view.cluster === first.cluster && view.node === member.name) return view;
     return `${view.node} of cluster ${view.cluster} responds at its address ${member.http}`;
   } catch (error) {
-    // Without the advice after the semicolon, which is about the node at --url.
+    // Remove the advice after the semicolon, which is meant for the node at `--url`.
     return messageOf(error).replace(/; is a node running.*/, "");
   } finally {
     api.http.close();
   }
 }
 
-/** The connection is closed when the stream ends. */
+/**
+ * Starts the download of a member's snapshot, and waits if the member is busy with another. The connection is closed
+ * when the stream ends.
+ */
 async function snapshotOf(api: KvorumApi, held: Held, cut?: number): Promise<AsyncIterable<Uint8Array>> {
   for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(BUSY_PAUSE_MS)) {
     try {
       return await api.backup(held, cut);
     } catch (error) {
-      // A member with a small limit on values may refuse the list of pieces for its size. It then sends whole files.
+      // A member with a small `--value-bytes-max` may refuse the list of pieces as too large. Without that list, it
+      // sends its open files whole.
       if (error instanceof CliError && error.problem.status === 413 && held.pieces !== undefined)
         return await snapshotOf(api, { have: held.have }, cut);
       const isBusy = error instanceof CliError && error.problem.type === "urn:kvorum:overloaded";

@@ -1,18 +1,21 @@
-/** The time that `restore --at` names. Each time that a command prints can be pasted there, in any time zone (I964). */
+/**
+ * Parses the time in `restore --at`. Every time that a command prints can be pasted there, and means the same in any
+ * time zone (I964).
+ */
 import { ConfigError } from "../../config/config-error.js";
 import { timeOf } from "../../backups/cluster/catalog.js";
 import type { Wish } from "../../backups/cluster/choose.js";
 import type { Cli } from "../cli.js";
 import { printable } from "../../terminal/output.js";
 
-/** A text that ends with a time of day, so that no zone follows. */
+/** Matches a text that ends with a time of day, without a time zone. */
 const WITHOUT_ZONE = /(?:^|[T\s])\d\d?:\d\d(?::\d\d(?:\.\d+)?)?\s*(?:[AP]M)?$/i;
 
-/** A backup's time or name, as commands print it, with or without the `Z`. */
+/** Matches a backup's time or name as commands print it, with or without the `Z`. */
 const PRINTED = /^(\d{4}-\d\d-\d\d)[T ](\d\d)[:-](\d\d)[:-](\d\d\.\d{3})Z?$/;
 
 /**
- * `listed`: the names of the backups that the destination has.
+ * Turns `--at` into the time of the wanted backup. `listed` has the names of the backups at the destination.
  * @throws ConfigError if `given` is neither a time nor the name of a backup
  */
 export function timeWished(
@@ -20,13 +23,14 @@ export function timeWished(
   given: string,
   listed: readonly string[],
 ): Pick<Wish, "at" | "isExact"> {
-  // In the lines that commands print, a colon or a comma may follow a time.
+  // Remove the punctuation that follows a time in the commands' output, and may have been copied with it.
   const text = given.trim().replace(/(?<=Z)[:,;]$/, "");
-  // A local time does not equal a backup's to the millisecond by chance, so such a text was copied without its Z.
+  // If the text matches an existing backup to the millisecond, it was copied without its Z. A local time would not
+  // match by chance.
   const copied = text.replace(PRINTED, "$1T$2-$3-$4Z");
   const named = timeOf(listed.includes(copied) ? copied : text.replace(/\.json$/, ""));
   if (named !== undefined) return { at: named, isExact: true };
-  // `backup --json` gives the time in milliseconds.
+  // Thirteen digits are milliseconds since the epoch, as `backup --json` prints them.
   const at = /^\d{13}$/.test(text) ? Number(text) : Date.parse(text);
   if (Number.isNaN(at)) {
     throw new ConfigError(

@@ -17,8 +17,9 @@ export interface TokenFate extends RestoredToken {
 }
 
 /**
- * Names the tokens on stderr, also with `--json`, and returns them. A member that returns to its cluster has none.
- * `keep` has the names or IDs from `--keep-tokens`.
+ * Decides which of the backup's tokens the restored cluster revokes, and lists them all on stderr, also with `--json`.
+ * `keep` has the names or ids from `--keep-tokens`. A member that rejoins its running cluster has no tokens of the
+ * backup.
  */
 export async function settleTokens(
   cli: Cli,

@@ -2,7 +2,10 @@
 import { bytes, KvorumError, resolvers, type Kvorum } from "@kvorum/client";
 import type { Target } from "./load.js";
 
-/** A read counts as finished when the siblings are decoded and the value's bytes are copied. */
+/**
+ * Adapts a bucket to the load generator. A read counts as finished when its siblings are decoded and the value's bytes
+ * are copied.
+ */
 export function clientTarget(kv: Kvorum, bucket: string, valueBytes: number, isConsistent = false): Target {
   const codec = bytes();
   const records = isConsistent

@@ -1,6 +1,6 @@
 /**
- * Prepares a cluster for a run over HTTP: finds the members' peer addresses, and sets how the benchmark's bucket
- * handles conflicts.
+ * Prepares a cluster for a benchmark, by requests to its HTTP API: finds the members' peer addresses, and sets how the
+ * benchmark's bucket handles conflicts.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { z } from "zod";
@@ -30,15 +30,15 @@ export class SetupError extends Error {
 }
 
 export interface Discovered {
-  /** The peer addresses, and the URLs of the HTTP addresses, of all members that are up. */
+  /** The peer addresses of all members that are up. `urls` has their HTTP URLs. */
   readonly seeds: readonly string[];
   readonly urls: readonly string[];
 }
 
-/** What the cluster asks for: a token, and TLS. */
+/** The token and the TLS settings with which to connect to the cluster. */
 export type Credentials = Pick<HttpClientOptions, "token" | "tls">;
 
-/** @throws SetupError */
+/** Asks the node at `url` for the addresses of the members that are up. @throws SetupError */
 export async function discover(url: string, credentials: Credentials = {}): Promise<Discovered> {
   const { members } = await ask(new URL("/v1/cluster", url), clusterSchema, credentials);
   const up = members.filter(({ status, address, http }) => status === "up" && address !== "" && http !== "");
@@ -74,7 +74,7 @@ export async function prepareBucket(
   return "lww";
 }
 
-/** A GET, or a PUT if there is a `body`. */
+/** Sends a GET, or a PUT if there is a `body`, and validates the response against `schema`. */
 async function ask<T>(url: URL, schema: z.ZodType<T>, credentials: Credentials, body?: string): Promise<T> {
   const http = new HttpClient(url.origin, { ...credentials, connections: 1, silenceMs: ASK_TIMEOUT_MS });
   const sent = body === undefined ? { method: "GET" as const } : { method: "PUT" as const, body: Buffer.from(body) };

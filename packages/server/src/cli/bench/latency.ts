@@ -1,7 +1,7 @@
 /** The latencies of one kind of operation, collected in Node's HDR histogram and summarised as percentiles. */
 import { createHistogram } from "node:perf_hooks";
 
-/** In milliseconds. All zero if nothing was measured. */
+/** The statistics of one kind of operation. Times are in milliseconds, and all are zero if nothing was measured. */
 export interface LatencySummary {
   readonly count: number;
   readonly meanMs: number;

@@ -7,7 +7,7 @@ import { recordKey, type ValueSource } from "./workloads.js";
 const LOAD_ATTEMPTS = 10;
 
 /**
- * Writes records 0 to `records` - 1. A write that fails is repeated for some seconds; if it still fails, the promise is
+ * Writes records 0 to `records` - 1. A write that fails is retried for some seconds; if it still fails, the promise is
  * rejected.
  */
 export async function loadRecords(

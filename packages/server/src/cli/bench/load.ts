@@ -17,7 +17,7 @@ import type { Op, ValueSource, Workload } from "./workloads.js";
 export interface Target {
   read(key: string): Promise<void>;
   update(key: string, value: Uint8Array): Promise<void>;
-  /** Reads, then writes with the context of what it read. */
+  /** A read-modify-write: reads the key, then writes with the causal context of that read. */
   modify(key: string, value: Uint8Array): Promise<void>;
 }
 
@@ -30,16 +30,18 @@ export interface LoadOptions {
    * waiting time counts as latency.
    */
   readonly concurrency: number;
-  /** Operations a second, for an open loop. Undefined for a closed one. */
+  /** The target rate of an open loop, in ops/s. Undefined for a closed loop. */
   readonly rate?: number | undefined;
-  /** Full load before the measurement begins, until connections, caches and compiled code are warm. */
+  /**
+   * How long to run at full load before the measurement begins, so that connections, caches and compiled code are warm.
+   */
   readonly warmupMs: number;
   readonly durationMs: number;
 }
 
 export interface LoadResult {
   readonly seconds: number;
-  /** Operations that succeeded during the measurement, and their number a second. */
+  /** The number of operations that succeeded during the measurement. */
   readonly ops: number;
   readonly opsPerSecond: number;
   readonly read: LatencySummary;
@@ -52,8 +54,8 @@ export interface LoadResult {
 }
 
 /**
- * A caller pauses after a failure. Otherwise the callers of an unreachable cluster would keep the process busy, and no
- * timer or socket would be served.
+ * How long a caller pauses after a failure. Without a pause, the callers of an unreachable cluster would keep the event
+ * loop busy, and no timer or socket would be served.
  */
 export const ERROR_PAUSE_MS = 10;
 
@@ -118,7 +120,7 @@ async function closedLoop(run: Run, { concurrency }: LoadOptions): Promise<void>
   await Promise.all(Array.from({ length: concurrency }, caller));
 }
 
-/** Each caller takes the next operation, and waits until it is due. */
+/** Runs an open loop: each caller takes the next operation of the schedule, and waits until it is due. */
 async function openLoop(run: Run, { concurrency }: LoadOptions, rate: number): Promise<void> {
   const start = performance.now();
   let taken = 0;
@@ -135,7 +137,7 @@ async function openLoop(run: Run, { concurrency }: LoadOptions, rate: number): P
   await Promise.all(Array.from({ length: concurrency }, caller));
 }
 
-/** With the global timer, which tests replace. */
+/** Sleeps with the global `setTimeout`, which tests replace by a fake timer. */
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -12,7 +12,7 @@ export interface BenchReport extends LoadResult {
    * How the bucket handles conflicts. Null if only peer addresses were given, because the peer protocol does not say.
    */
   readonly conflicts: BucketConflicts | null;
-  /** Absent for an available bucket. */
+  /** Set only for a strongly consistent bucket. */
   readonly consistency?: "consistent";
   readonly records: number;
   readonly valueBytes: number;

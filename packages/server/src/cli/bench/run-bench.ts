@@ -21,8 +21,8 @@ export interface BenchOptions {
   readonly valueBytes: number;
   readonly concurrency: number;
   /**
-   * Operations a second, also while answers are slow. Without a rate, each caller sends its next operation after the
-   * last answer.
+   * The rate in ops/s at which operations are sent, even while responses are slow. Without a rate, each caller sends
+   * its next operation after its last response.
    */
   readonly rate?: number;
   readonly seconds: number;
@@ -32,12 +32,12 @@ export interface BenchOptions {
   readonly seeds?: readonly string[];
   /** The HTTP address of any member. */
   readonly url?: string;
-  /** What the cluster asks for: a token, and TLS. */
+  /** The token and the TLS settings with which to connect to the cluster. */
   readonly credentials?: Credentials;
   readonly bucket?: string;
-  /** Makes the bucket consistent. One that is so already is measured as such in any case. */
+  /** Makes the bucket strongly consistent. A bucket that already is one is measured as such without this option. */
   readonly consistent?: boolean;
-  /** False if the records exist from an earlier run. */
+  /** Whether to write the records first. Set it to false if they exist from an earlier run. */
   readonly load?: boolean;
   /** Runs with the same seed use the same keys in the same order. */
   readonly seed?: number;

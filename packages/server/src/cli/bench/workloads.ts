@@ -7,8 +7,8 @@ import { ScrambledZipfian } from "./zipfian.js";
 
 export type WorkloadName = "a" | "b" | "c" | "f" | "w";
 /**
- * `update` replaces the whole value without reading it, as in YCSB. `modify` reads the value first and writes with the
- * context of that read.
+ * The kinds of operation. `update` replaces the whole value without reading it, as in YCSB. `modify` reads the value
+ * first, and writes with the causal context of that read.
  */
 export type Op = "read" | "update" | "modify";
 
@@ -62,8 +62,8 @@ export class Workload {
 }
 
 /**
- * Values of one size that differ from each other. Each is a part of the same random block, so that creating one takes
- * no time.
+ * Supplies values of one size that differ from each other. Each is a slice of the same random block, so that creating
+ * one costs almost nothing.
  */
 export class ValueSource {
   readonly #block: Uint8Array;

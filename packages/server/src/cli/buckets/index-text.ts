@@ -1,4 +1,4 @@
-/** Indexes at the command line: `NAME=/path,/path` as users type it, and the state of a build in words. */
+/** Secondary indexes at the command line: parses `NAME=/path,/path`, and describes the state of an index's build. */
 import type { IndexSetting, IndexView } from "@kvorum/core";
 import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError } from "commander";
@@ -8,7 +8,9 @@ import { plural, printable } from "../../terminal/output.js";
 /** An index's name and its new setting; undefined removes the index. */
 export type IndexChange = readonly [name: string, index: IndexSetting | undefined];
 
-/** A parser for an option that can be repeated. */
+/**
+ * Creates the parser of `--index` or `--local-index`. The option can be repeated, and the parser collects its values.
+ */
 export function indexChanges(isLocal: boolean): (text: string, earlier?: readonly IndexChange[]) => IndexChange[] {
   return (text, earlier = []) => {
     const [, name, list] = /^\s*(.*?)\s*=\s*(.*?)\s*$/s.exec(text) ?? [];
@@ -35,7 +37,10 @@ export function buildText({ ready, progress, members }: IndexView): string {
   return silent.length === 0 ? built : `${built}, no response from ${silent.join(", ")}`;
 }
 
-/** `of 20 documents, 20 with /owner, 3 with /due`; undefined if the bucket has none. */
+/**
+ * Describes how many sampled documents have the index's paths, such as `of 20 documents, 20 with /owner, 3 with /due`.
+ * Undefined if the bucket has no documents.
+ */
 export function sampleText({ paths, sample }: IndexView): string | undefined {
   if (sample === undefined || sample.documents === 0) return undefined;
   const counts = paths.map((path, at) => `${sample.withPath[at]} with ${path}`);

@@ -1,4 +1,4 @@
-/** Tells that a list may lack entries (I522). */
+/** Warns that a list may lack entries, because fewer than a majority of the members responded (I522). */
 import type { Cli } from "../cli.js";
 
 export function warnIfPartial(cli: Cli, list: object): void {

@@ -9,7 +9,7 @@ import type { Cli } from "../cli.js";
 import { usageError } from "../../terminal/exit.js";
 import { plural, printable } from "../../terminal/output.js";
 
-/** Null for `none`, which removes the schema. */
+/** Reads and validates the JSON Schema in a file. Returns null for the word `none`, which removes the schema. */
 export async function schemaIn(file: string): Promise<JsonSchema | null> {
   if (file === "none") return null;
   const bytes = await readFile(file).catch((error: Error) => {
@@ -31,7 +31,10 @@ export async function schemaIn(file: string): Promise<JsonSchema | null> {
   return schema;
 }
 
-/** Checks each key's merged value, or its siblings if they do not merge. It changes nothing. */
+/**
+ * The dry run: checks each key's merged value against the schema, or its siblings if they do not merge, and prints the
+ * mismatches.
+ */
 export async function trySchema(
   cli: Cli,
   api: KvorumApi,

@@ -6,12 +6,13 @@ import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
 import { bucketOfTable } from "../../rest-client/table-names.js";
 import { tellIfUnknown, withBucketHint } from "./unknown-bucket.js";
 
-/** `missed`: the command has succeeded, but found no value. */
+/** How a command's work has ended. `missed` means that it has succeeded, but found no value. */
 export type Outcome = ExitCode | "missed" | void;
 
 /**
- * Runs a command about one key, and tells if a table has the name of its bucket. It is only a hint, because a bucket may have
- * that name too. A script's command that succeeds asks nothing more; at a terminal the question goes beside the work.
+ * Runs a command about one key, and prints a hint if its bucket's name is also that of a table. It is only a hint,
+ * because the user may mean the bucket. At a terminal the lookup runs concurrently with the work. In a script it is
+ * made only if the key was not found or the request was invalid, so that a successful command costs no extra request.
  */
 export async function hintingAtTable(
   cli: Cli,
@@ -31,7 +32,7 @@ export async function hintingAtTable(
   const end = await work().catch(async (error: unknown) => {
     if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0)) throw error;
     if (!(await hint())) throw error.problem.status === 404 ? await withBucketHint(api, name, error) : error;
-    // The node advises to make the bucket ordered, which would not lead to the table's items.
+    // Replace the node's advice to make the bucket ordered, which would not lead to the table's items.
     const detail = error.problem.detail.replace(
       notOrderedText(name),
       `the bucket ${name} is not ordered, so it takes no --sort`,

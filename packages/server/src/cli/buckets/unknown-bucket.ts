@@ -1,4 +1,7 @@
-/** A bucket need not be created, so a mistyped name looks like an empty bucket. The commands say so, and keep their exit codes (I1243). */
+/**
+ * Buckets need not be created, so a mistyped name looks like an empty bucket. The commands therefore print a hint if a
+ * bucket is unknown, without changing their exit codes (I1243).
+ */
 import { bucketProblem, closest } from "@kvorum/core/checks";
 import type { KvorumApi } from "../../rest-client/api.js";
 import type { Cli, ClientOptions } from "../cli.js";
@@ -10,12 +13,16 @@ interface BucketList {
   readonly partial?: boolean;
 }
 
-/** A hint is not worth a longer wait for a member that hangs. */
+/**
+ * The request for the list of buckets has a short timeout, because a hint is not worth a long wait for a member that
+ * hangs.
+ */
 const LIST_PATH = "/v1/buckets?timeout=500";
 
 /**
- * Undefined if the bucket has keys or settings, or if that cannot be ruled out.
- * `needsSimilar`: for a command that creates the bucket, where a new name is no mistake in itself.
+ * The hint for an unknown bucket. Undefined if the bucket has keys or settings, or if that cannot be ruled out. With
+ * `needsSimilar`, there is a hint only if another bucket has a similar name: that is for commands that create a bucket,
+ * where a new name is no mistake in itself.
  */
 export async function unknownBucketText(
   api: KvorumApi,
@@ -41,7 +48,7 @@ export async function tellIfUnknown(cli: Cli, api: KvorumApi, bucket: string, ne
   if (text !== undefined) cli.say(text);
 }
 
-/** The error, with the hint on its line if a missing bucket may be its cause. */
+/** Returns the error, with the hint about an unknown bucket appended if that may be its cause. */
 export async function withBucketHint(api: KvorumApi, bucket: string, error: unknown): Promise<unknown> {
   if (!(error instanceof CliError) || (error.exit !== exitCodes.notFound && error.problem.status !== 400)) return error;
   const text = await unknownBucketText(api, bucket);
@@ -49,7 +56,7 @@ export async function withBucketHint(api: KvorumApi, bucket: string, error: unkn
   return new CliError(error.exit, { ...error.problem, detail: `${error.problem.detail} (${text})` });
 }
 
-/** As `cli.client`, for a command that reads a bucket. */
+/** Like `cli.client`, for a command that reads a bucket: it adds the hint if that bucket is unknown. */
 export function readingBucket(
   cli: Cli,
   options: ClientOptions,

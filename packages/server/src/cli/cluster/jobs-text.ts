@@ -10,7 +10,7 @@ export function jobsText({ members }: JobsView, colours: Colours): string {
     const table = rows.length === 0 ? "" : columns(colours, [`job of ${printable(node)}`, "since", "waits for"], rows);
     const idle = jobs.length - rows.length;
     const summary = `${rows.length === 0 ? "all " : ""}${plural(idle, "job")} of ${printable(node)} ${idle === 1 ? "is" : "are"} idle\n`;
-    // A reason may be long, so it gets a line of its own.
+    // Each job's last failure gets a line below the table, because its reason may be long.
     const failures = jobs.flatMap(({ name, lastFailure: last }) =>
       last === null ? [] : `${printable(name)} last failed at ${formatTime(last.at)}: ${printable(last.reason)}`,
     );
@@ -19,7 +19,7 @@ export function jobsText({ members }: JobsView, colours: Colours): string {
   return sections.join("");
 }
 
-/** None for an idle job. */
+/** The table's row for a job that is waiting. An idle job has none. */
 function rowsOf({ name, waitsFor, since, tasks }: JobView): string[][] {
   if (waitsFor === null || since === null) return [];
   const more = tasks > 1 ? ` (the oldest of ${tasks} waits)` : "";

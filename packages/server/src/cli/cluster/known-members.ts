@@ -1,13 +1,13 @@
 /**
- * The members of the clusters that this user's commands have seen, in a file of their own. If the node that a command would ask is down, it asks
- * another one.
+ * Remembers in a file the members of the clusters that this user's commands have seen, so that a command can fail over
+ * to another member if its node is down.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ClusterView } from "@kvorum/core";
 import type { Io } from "../../terminal/io.js";
 
-/** URLs of members by cluster, the cluster that was seen last at the end. */
+/** The members' URLs by cluster id. The cluster that was recorded last is at the end. */
 type Known = Readonly<Record<string, readonly string[]>>;
 
 const CLUSTERS_MAX = 20;
@@ -17,19 +17,22 @@ export interface KnownCluster {
   readonly urls: readonly string[];
 }
 
-/** Undefined if no command has seen the member at this URL. */
+/** The remembered cluster that has a member at `url`. Undefined if no command has seen that member. */
 export function clusterOf(env: Io["env"], url: string): KnownCluster | undefined {
   const found = Object.entries(readKnown(env)).find(([, urls]) => urls.includes(url));
   return found && { cluster: found[0], urls: found[1] };
 }
 
-/** `url`: where the cluster was asked, which says whether the members use TLS. */
+/**
+ * The URLs of a cluster's members. They get the scheme of `url`, at which the cluster was reached, because the members'
+ * addresses do not say whether they use TLS.
+ */
 export function memberUrls(url: string, { members }: ClusterView): string[] {
   const scheme = url.slice(0, url.indexOf("://"));
   return members.flatMap(({ http }) => (http === "" ? [] : [`${scheme}://${http}`]));
 }
 
-/** Remembers a cluster that was asked at `url`. */
+/** Records the members of the cluster that was reached at `url`. */
 export function rememberMembers(env: Io["env"], url: string, view: ClusterView): void {
   const path = pathFor(env);
   if (path === undefined) return;
@@ -37,7 +40,8 @@ export function rememberMembers(env: Io["env"], url: string, view: ClusterView):
   const urls = memberUrls(url, view);
   const known = readKnown(env);
   if (!urls.includes(url) || known[cluster]?.join() === urls.join()) return;
-  // An address belongs to one cluster: an earlier one has ended.
+  // Forget any other cluster that had one of these addresses: an address belongs to one cluster at a time, so that one
+  // has ended.
   const others = Object.entries(known).filter(
     ([id, old]) => id !== cluster && !old.some((each) => urls.includes(each)),
   );
@@ -48,17 +52,17 @@ export function rememberMembers(env: Io["env"], url: string, view: ClusterView):
     writeFileSync(temporary, `${JSON.stringify(kept, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(temporary, path);
   } catch {
-    // As in a container whose file system is read-only. Then the user names another member when one is down.
+    // The file may be unwritable, as in a read-only container. The user must then name another member when one is down.
   }
 }
 
-/** Undefined if the user has no home. */
+/** The path of the file. Undefined if the user has no home directory. */
 function pathFor(env: Io["env"]): string | undefined {
   const state = env["XDG_STATE_HOME"] || (env["HOME"] && join(env["HOME"], ".local", "state"));
   return state ? join(state, "kvorum", "members.json") : undefined;
 }
 
-/** A file that is missing or damaged names no cluster. */
+/** Reads the remembered clusters. A missing or damaged file counts as empty. */
 function readKnown(env: Io["env"]): Known {
   const path = pathFor(env);
   try {

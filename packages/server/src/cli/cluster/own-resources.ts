@@ -1,10 +1,10 @@
-/** The part of `status` that says where the memory and the disk of the answering node go. */
+/** The part of `kvorum status` that shows what the responding node uses its memory and disk for. */
 import { memoryShares, type MemoryShare } from "@kvorum/core/checks";
 import type { MemoryReport, OwnResources, StoreReport } from "../../observability/memory-report.js";
 import { formatBytes, plural, printable, type Colours } from "../../terminal/output.js";
 import { columns } from "../../terminal/table.js";
 
-/** As wide as `1023.9 MiB`, so that the units stand below each other. */
+/** Right-aligns a cell to the width of `1023.9 MiB`, so that the units line up. */
 const right = (text: string): string => text.padStart(10);
 const size = (bytes: number): string => right(formatBytes(bytes));
 

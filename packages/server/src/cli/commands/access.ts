@@ -1,4 +1,4 @@
-/** `token`, `join-token`: who may use the cluster. */
+/** `token` and `join-token`: create, list and revoke the tokens for applications, people and joining nodes. */
 import { randomBytes } from "node:crypto";
 import { Argument, type Command } from "commander";
 import type { KvorumApi } from "../../rest-client/api.js";
@@ -145,7 +145,8 @@ async function revoke(cli: Cli, name: string, options: ClientOptions): Promise<v
 
 async function joinToken(cli: Cli, name: string | undefined, options: TokenOptions): Promise<void> {
   if (name === undefined) {
-    // The first member accepts the token that it was started with, so no cluster is needed yet.
+    // No cluster is needed for this token: the node that bootstraps a cluster accepts the join token that it was
+    // started with.
     await cli.print(`kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}\n`);
     return cli.say("start all nodes of the new cluster with --auth and this --join-token; it is valid for an hour");
   }

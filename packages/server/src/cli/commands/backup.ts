@@ -1,4 +1,4 @@
-/** `backup`, `backups`, `backup-key`, `restore`: copies of a cluster or of one node, and the way back. */
+/** `backup`, `backups`, `backup-key` and `restore`: back up a cluster or one node, and restore from those backups. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { UnwritableError } from "../../storage/data-folder/unwritable.js";
@@ -23,7 +23,7 @@ interface BackupOptions extends ClientOptions, Retention {
   readonly to: string;
   readonly data?: string;
   readonly node?: boolean;
-  /** Milliseconds. */
+  /** The interval between backups, in milliseconds. */
   readonly every?: number;
   readonly encryptTo?: readonly string[];
   readonly verify?: boolean;
@@ -204,13 +204,14 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
   const { refuseExisting } = await import("../../storage/offline/log-folder.js");
   let report: BackupReport | undefined;
   await cli.client(ofOneNode(cli, options), async (api) => {
-    // Checked first, so that the node makes no snapshot in vain.
+    // Check the target first, so that the node takes no snapshot in vain.
     await refuseExisting(resolve(options.to));
     const body = await api.backup();
     try {
       report = await receiveBackup(body, options.to);
     } catch (error) {
-      // A failure of the destination ends the stream too.
+      // A failure to write the destination also ends the download's stream. It is rethrown as it is, so that it is not
+      // blamed on the node.
       if (error instanceof UnwritableError || (!(error instanceof BrokenBackupError) && !body.errored)) throw error;
       const detail = `the backup from ${api.http.url} failed, and nothing was saved: ${messageOf(error)}`;
       throw failedError("broken-backup", "The backup is incomplete", detail);
@@ -221,7 +222,8 @@ async function downloaded(cli: Cli, options: BackupOptions): Promise<BackupRepor
 
 async function restore(cli: Cli, folder: string | undefined, options: RestoreOptions): Promise<void> {
   const { data, from, member, at, cluster, key, newCluster, rehearse, json } = options;
-  // `history` and others print a space between date and time, at which the shell splits a time that is pasted.
+  // `history` and other commands print a space between date and time. If such a time is pasted unquoted, the shell
+  // splits it, and its second half arrives as `folder`. Join the two again.
   if (/^\d{4}-\d\d-\d\d \d\d:\d\d\S*$/.test(`${at} ${folder}`) && from !== undefined)
     return await restore(cli, undefined, { ...options, at: `${at} ${folder}` });
   if ((folder === undefined) === (from === undefined)) {
@@ -277,7 +279,7 @@ async function restoreOne(cli: Cli, from: string, options: RestoreOptions): Prom
   await restoreLive(cli, { ...options, from, at, key, noun, name: bucket ?? (table as string) });
 }
 
-/** The first of these options that was given, as it is typed. */
+/** The first of these options that the user has given, as its flag, such as `--dry-run`. */
 function flagAmong(options: RestoreOptions, names: readonly (keyof RestoreOptions)[]): string | undefined {
   const given = names.find((name) => options[name] !== undefined);
   return given && `--${given.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;

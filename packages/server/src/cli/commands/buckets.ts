@@ -1,4 +1,4 @@
-/** `buckets` and `bucket`: which buckets there are, and how one is configured. */
+/** `buckets` and `bucket`: list the buckets, and show, configure or delete one. */
 import type { BucketChange, BucketConfig, IndexView, MergeRule, EverySetting } from "@kvorum/core";
 import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText, operands } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
@@ -38,7 +38,7 @@ interface BucketOptions extends ClientOptions {
   readonly delete?: boolean;
 }
 
-/** A path and its new rule; undefined removes the rule. */
+/** A path in a document and its new merge rule. Undefined removes the rule. */
 type RuleChange = readonly [path: string, rule: MergeRule | undefined];
 
 export function addBucketCommands(program: Command, cli: Cli): void {
@@ -124,7 +124,7 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     )
     .action((bucket: string, options: BucketOptions) =>
       cli.client(options, async (api) => {
-        // These two create a bucket, which may have a table's name.
+        // `--consistent` and `--ordered` explicitly create a bucket, which may have the same name as a table.
         if ((options.consistent ?? options.ordered) !== true) await refuseTable(api, bucket);
         const { merge, index, localIndex, schema } = options;
         const isChange =
@@ -141,9 +141,12 @@ export function addBucketCommands(program: Command, cli: Cli): void {
     );
 }
 
-/** Says what a change to last-write-wins does to the bucket's concurrent versions. At a terminal, it also asks. */
+/**
+ * Warns that changing a bucket to last-write-wins discards its concurrent versions. At a terminal, it also asks for
+ * confirmation.
+ */
 async function warnOfSiblings(cli: Cli, api: KvorumApi, bucket: string, { json }: BucketOptions): Promise<void> {
-  // A token that may configure the bucket need not be allowed to list it.
+  // Errors are ignored, because a token that may configure the bucket may lack the permission to list it.
   const { total } = await api
     .json<{ readonly total: number }>(`/v1/conflicts${query({ bucket, deletes: true, limit: 1 })}`)
     .catch(() => ({ total: 0 }));
@@ -170,7 +173,7 @@ async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: B
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
   const config = await configure(cli, api, bucket, options);
   const asked = config.indexes === undefined ? Promise.resolve([]) : api.indexes(bucket);
-  // The JSON has only the settings, so a script gets it even if the indexes' status cannot be read.
+  // The output of `--json` has only the settings, so it must not fail if the indexes' status cannot be read.
   const views = await (options.json === true ? asked.catch(() => []) : asked);
   for (const view of views) warnOfPaths(cli, view);
   if (options.json === true) return await cli.printJson(config);
@@ -188,7 +191,7 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
 }
 
-/** Makes the changes that the options ask for, if any, and gives the bucket's settings. */
+/** Applies the changes that the options ask for, if any, and returns the bucket's settings. */
 async function configure(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<BucketConfig> {
   const { merge, index = [], localIndex = [] } = options;
   const named = [...index, ...localIndex];
@@ -200,7 +203,8 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
   if (merge === undefined && named.length === 0)
     return await (Object.keys(plain).length > 0 ? api.setBucket(bucket, plain) : api.bucket(bucket));
   const before = await api.bucket(bucket);
-  // Send only what the command names, so that a rule or an index that was added since that read stays.
+  // Send a patch with only what the command names, so that a rule or an index that another client has added since that
+  // read stays.
   const after = await api.patchBucket(bucket, {
     ...plain,
     ...(merge !== undefined && { merge: Object.fromEntries(merge.map(([path, rule]) => [path, rule ?? null])) }),
@@ -222,7 +226,10 @@ function indexRow(view: IndexView): readonly [string, string] {
   return [view.local ? "local index" : "index", printable(`${view.name}=${view.paths.join(",")} ${state}`)];
 }
 
-/** Several rules may stand in one argument. A separator counts only between a rule and a path, because names may contain it. */
+/**
+ * Parses the value of `--merge`, which may have several `PATH=RULE` pairs. A comma, semicolon or space separates them
+ * only between a rule and a path, because a field's name may contain those characters.
+ */
 function ruleChangesOf(text: string): RuleChange[] {
   return text.split(/(?<==(?:\w+|(?:by|whole)[:=][^=/]+?))(?:\s*[,;]\s*|\s+)(?=\/.*=)/s).map(ruleChangeOf);
 }

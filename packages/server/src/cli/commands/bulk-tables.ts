@@ -12,20 +12,20 @@ import type { Cli } from "../cli.js";
 import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../../terminal/exit.js";
 import { keyLine, plural, printable } from "../../terminal/output.js";
 
-/** `input`: a file, the folder of an export, or `-`. */
+/** Imports items into a table. `input` is a file, the directory of an export, or `-` for stdin. */
 export async function importTable(
   cli: Cli,
   store: TableStore,
   input: string,
   { json, encoding }: { readonly json?: boolean | undefined; readonly encoding?: string | undefined },
 ): Promise<ExitCode> {
-  // Nothing is read for a table that does not exist.
+  // An empty batch fails if the table does not exist, before any input is read.
   await store.put([]);
   const started = performance.now();
   const bar = progressBar(cli.io.stderr, 0);
   const failed: Pick<Rejected, "where" | "reason">[] = [];
   let stored = 0;
-  /** The items of the current request. If it fails, some of them may be stored. */
+  /** The number of items in the request that is running. If it fails, some of them may be stored nevertheless. */
   let unsure = 0;
   const put = async (file: string, items: readonly InputItem[]): Promise<void> => {
     const sent = items.filter(({ problem }) => problem === undefined);
@@ -73,7 +73,7 @@ export async function importTable(
   return failed.length === 0 ? exitCodes.done : exitCodes.failed;
 }
 
-/** Without a folder, the lines go to stdout. */
+/** Exports a table into `folder`, or as lines to stdout if there is no folder. */
 export async function exportTable(
   cli: Cli,
   store: TableStore,
@@ -84,7 +84,7 @@ export async function exportTable(
     throw usageError(`${folder} is not empty: export into a new or empty directory`);
   const bar = progressBar(cli.io.stderr, 0, folder !== undefined || cli.io.stdout.isTTY !== true);
   const pages = store.pages();
-  // The first page is read before anything is written, so that a wrong name leaves no folder.
+  // The first page is read before anything is written, so that a wrong table name leaves no directory behind.
   let page = await pages.next();
   let exported = 0;
   const items: object[] = [];
@@ -106,7 +106,7 @@ export async function exportTable(
   } finally {
     bar.clear();
   }
-  // `import` reads this form too, as that of a scan.
+  // This is the form of a DynamoDB scan's response, which `import` can read too.
   if (json) await cli.printJson({ ...(folder === undefined && { Items: items }), Count: exported });
   cli.say(`exported ${plural(exported, "item")} of the table ${store.name}`);
   return exitCodes.done;

@@ -1,4 +1,4 @@
-/** `import` and `export`: many keys at a time. Each key that was not stored or not written is listed by name. */
+/** The commands `import` and `export`. They list by name each key that was not stored or not exported. */
 import type { ItemKey } from "@kvorum/client";
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -48,7 +48,7 @@ interface ExportCommandOptions extends BulkOptions {
 
 /** How much of a file is read or written at once. */
 const CHUNK_BYTES = 256 * 1024;
-/** Enough for the requests that an import sends at the same time over HTTP. */
+/** The number of HTTP connections. It matches the default concurrency of an import over HTTP. */
 const HTTP_CONNECTIONS = 32;
 
 export function addBulkCommands(program: Command, cli: Cli): void {
@@ -159,7 +159,7 @@ export function addBulkCommands(program: Command, cli: Cli): void {
     });
 }
 
-/** The options that only a bucket takes. */
+/** The options that apply only to buckets, and not to tables. */
 const OF_BUCKETS = {
   import: ["key", "sort", "numeric", "decimal", "boolean", "settings", "blind", "allowTooLarge", "concurrency"],
   export: ["prefix", "siblings", "settings", "text", "concurrency"],
@@ -172,7 +172,10 @@ function tableOption(use: "import" | "export", effect: string): Option {
   ).conflicts(OF_BUCKETS[use]);
 }
 
-/** Runs `work` and returns true if the command is about a table. */
+/**
+ * Decides whether `name` means a table. If so, it runs `work` and returns true; otherwise the caller treats it as a
+ * bucket.
+ */
 async function asTable(
   cli: Cli,
   use: "import" | "export",
@@ -197,7 +200,7 @@ interface Source {
   readonly items: ImportSource;
   /** The total of all items' progress, for the progress bar; 0 if unknown. */
   readonly total: number;
-  /** An input that is still open would keep the process alive. */
+  /** Closes the input, which would otherwise keep the process alive. */
   readonly close?: () => void;
 }
 
@@ -213,7 +216,10 @@ function encodingName(name: string): string {
   }
 }
 
-/** Reads the first piece before the import begins, so that an input of the wrong form ends the command with one message. */
+/**
+ * Opens a file of records, or stdin. It reads the first piece before the import begins, so that an input in the wrong
+ * format ends the command with a single message.
+ */
 async function recordSource(cli: Cli, file: string, options: ImportCommandOptions): Promise<Source> {
   const { readChecked, readTwice } = await import("../../import-export/input/read-twice.js");
   const { readInput } = await import("../../import-export/input/read-input.js");
@@ -345,7 +351,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   await refuseTable(api, bucket);
   const { json = false, prefix, concurrency, siblings } = options;
   const entries: string[] = [];
-  // No bar if the exported lines go to a terminal: they would overwrite each other.
+  // There is no progress bar if the exported lines go to the terminal, where the two would overwrite each other.
   const bar = progressBar(cli.io.stderr, 0, json || cli.io.stdout.isTTY !== true);
   let written = 0;
   const config = await api.bucket(bucket);
@@ -353,7 +359,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
   const settings = options.settings === true ? settingsLine(config) : undefined;
   if (settings !== undefined && json) entries.push(JSON.stringify(settings));
   const { withStore } = await import("../../import-export/with-store.js");
-  // Lines are written together: a write for each would cost more than reading its key.
+  // Lines are buffered, because one write for each line would cost more than reading its key.
   let lines = settings === undefined || json ? "" : `${JSON.stringify(settings)}\n`;
   const print = (): Promise<void> => {
     const text = lines;

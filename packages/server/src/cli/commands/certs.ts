@@ -1,4 +1,4 @@
-/** `certs`: the authority of a cluster, and the certificates of its members and clients. */
+/** `certs`: creates a cluster's certificate authority, and the certificates of its members and clients. */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -111,7 +111,8 @@ async function authorityIn(dir: string): Promise<Issue> {
     const keyFile = await read(join(dir, "ca.key"));
     const all = certificatesIn(certFile);
     const key = keyIn(keyFile);
-    // While one authority replaces another, the file has both.
+    // While one certificate authority is being replaced by another, `ca.crt` has both certificates. Use the one that
+    // matches the key.
     const own = all.find((each) => each.checkPrivateKey(key));
     if (own === undefined) throw new Error(`${keyFile.name} does not belong to ${certFile.name}`);
     if (key.asymmetricKeyDetails?.namedCurve !== "prime256v1") throw new Error(`${keyFile.name} is not a P-256 key`);

@@ -70,7 +70,7 @@ async function showRing(cli: Cli, options: ClientOptions): Promise<void> {
   });
 }
 
-/** `0-3 7 9`, cut where it becomes long; `--json` has all of them. */
+/** Formats partition numbers as ranges, such as `0-3 7 9`. A long list is truncated; `--json` has all of them. */
 function rangesOf(partitions: readonly number[]): string {
   const ranges: [from: number, to: number][] = [];
   for (const partition of partitions) {
@@ -96,7 +96,7 @@ async function showPlace(cli: Cli, bucket: string, key: string, options: KeyOpti
   });
 }
 
-/** Says in words whether the cluster is settled, and if not, what is missing. */
+/** The first lines of `status`: the cluster's size, whether it is settled, and what needs the operator's attention. */
 function summary(cluster: ClusterView): string {
   const { members, partitions, replicas, underReplicated, tombstones } = cluster;
   const up = members.filter(({ status }) => status === "up").length;
@@ -121,7 +121,7 @@ function summary(cluster: ClusterView): string {
 
 function settledLine({ settled, isolated, node, waiting }: ClusterView): string {
   if (settled) return "settled";
-  // Nodes of older versions do not send this field.
+  // `isolated` may be undefined, because nodes of older releases do not send it.
   if (isolated === true) return `not settled: ${printable(node)} cannot reach any member; list one in --seeds`;
   return `not settled: ${printable(waiting ?? "members do not agree on the ring yet, or data is being moved")}`;
 }

@@ -11,7 +11,7 @@ export function addCompletionCommand(program: Command, cli: Cli): void {
     .action((shell: Shell) => cli.print(shell === "fish" ? fish(program) : bash(program, shell)));
 }
 
-/** Zsh runs the script for bash. */
+/** The completion script for bash. Zsh gets the same one, and runs it through `bashcompinit`. */
 function bash(program: Command, shell: "bash" | "zsh"): string {
   const names = program.commands.map((command) => command.name()).join(" ");
   const cases = program.commands.flatMap((command) => [

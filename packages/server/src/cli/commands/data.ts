@@ -71,7 +71,7 @@ export function addDataCommands(program: Command, cli: Cli): void {
     work: (api: KvorumApi) => Promise<Outcome>,
   ): Promise<void> =>
     cli.client(options, (api) => {
-      // With an invalid name, nothing is sent.
+      // Validate the names first: `keyPath` throws for an invalid one, so that no request is sent.
       keyPath(bucket, { key, sort: options.sort });
       return hintingAtTable(cli, api, bucket, () => work(api));
     });
@@ -234,7 +234,8 @@ async function deleteValue(
   options: DeleteOptions,
 ): Promise<Outcome> {
   const { json = false, context, ifVersion, purge } = options;
-  // Only to say it: the answer to a DELETE does not tell.
+  // The existence check serves only the message, because the response to a DELETE does not say whether there was a
+  // value.
   const isThere = json || (context ?? ifVersion) !== undefined || (await api.exists(bucket, key, options.timeout));
   const stored = await written(options, ifVersion !== undefined, (each) =>
     api.delete(bucket, key, { ...each, context, purge }),
@@ -246,7 +247,10 @@ async function deleteValue(
   return isThere ? undefined : "missed";
 }
 
-/** `needsKey`: the same command could not simply run again, because it would increment twice, or fail for its own first attempt. */
+/**
+ * Sends a write with the command's options. `needsKey` gives it an idempotency key, for a write that cannot simply be
+ * repeated: it would increment twice, or its condition would fail because of its own first attempt.
+ */
 function written<T>(options: DataOptions, needsKey: boolean, send: (each: WriteOptions) => Promise<T>): Promise<T> {
   const each = { ...quorumOf(options), ifVersion: options.ifVersion, ttl: options.ttl, document: options.document };
   if (!needsKey && options.idempotencyKey === undefined) return send(each);
@@ -264,7 +268,7 @@ export async function withOwnKey<T>(
     return await send({ idempotencyKey, ...(given === undefined && { attempt: 1 }) });
   } catch (error) {
     if (!(error instanceof CliError) || error.problem["effect"] !== "unknown") throw error;
-    // No retry can settle that one.
+    // For `outcome-unknown`, give no such advice, because no retry can determine the outcome.
     if (error.problem.type === "urn:kvorum:outcome-unknown") throw error;
     const advice = `; run the command again with --idempotency-key ${quoted(idempotencyKey)}`;
     const detail = error.problem.detail.replace(/(; run the command again)?$/, () => advice);
@@ -273,8 +277,8 @@ export async function withOwnKey<T>(
 }
 
 /**
- * Reports a write: as JSON on stdout with `--json`, otherwise in words on stderr. It also says if other versions remain: those that clients wrote who did
- * not know of this write. `own`: the number of versions that this write left on purpose.
+ * Reports a write: as JSON on stdout with `--json`, otherwise in words on stderr. It also says if concurrent versions
+ * (siblings) remain. `own` is the number of the remaining versions that are this write's own: 1, or 0 after a delete.
  */
 export async function told(
   cli: Cli,

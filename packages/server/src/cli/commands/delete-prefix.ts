@@ -98,7 +98,8 @@ class PrefixDelete {
     } finally {
       progress.end();
     }
-    // Keys that were deleted earlier are in no list, and may still have a history.
+    // Also erase the history of the whole prefix. Keys that were deleted earlier are not listed, but may still have a
+    // history.
     if (options.purge) await api.delete(bucket, { key: prefix }, { ...writing, purge: "prefix" });
     return deleted;
   }

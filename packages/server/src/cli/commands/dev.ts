@@ -31,7 +31,7 @@ interface DevOptions {
   readonly nodes: number;
   readonly data?: string;
   readonly portBase: number;
-  /** Of the first node. */
+  /** The address of the first node's DynamoDB API. */
   readonly dynamodb?: Address;
   readonly insecure?: boolean;
   readonly partitions?: string;
@@ -51,19 +51,21 @@ const NODES_MAX = 99;
 const STOP_GRACE_MS = 15_000;
 const SLOW_START_MS = 10_000;
 /**
- * How long to wait until the nodes form one cluster. They may never do so, if the folder belongs to a cluster that had
- * more `--nodes`.
+ * How long to wait until the nodes form one cluster. They may never do so, if the data directory belongs to a cluster
+ * that had more `--nodes`.
  */
 const SERVING_PATIENCE_MS = 15_000;
 /**
- * Written into the data folder when the cluster has been founded. From then on a node without data joins the others
- * instead of founding a second cluster.
+ * The file that `dev` writes into its data directory once the cluster is bootstrapped. From then on, a node without
+ * data joins the others instead of bootstrapping a second cluster.
  */
 const FOUNDED = "dev.json";
-/** Where the first node has written its administrator's token, if the cluster asks for tokens. */
+/** The file to which the first node writes its administrator's token, if the cluster requires tokens. */
 const ADMIN_TOKEN = join("n1", "admin-token");
 const TOKEN_BYTES = 26;
-/** So that definitions of tables which were written for production apply unchanged. */
+/**
+ * `dev` declares encryption and backups as provided, so that table definitions written for production apply unchanged.
+ */
 const ALL_PROVIDED = ["--dynamodb-provided", "encryption,recovery"];
 const ALL_PROVIDED_NOTE = "DynamoDB tables accept encryption and recovery settings, which have no effect here";
 
@@ -109,7 +111,8 @@ export function addDevCommand(program: Command, cli: Cli): void {
     refuseWindows();
     const options = { ...given, nodes: nodesOf(given, availableParallelism()) };
     checkPorts(options);
-    // The nodes refuse a malformed size, but each of them knows only its own budget.
+    // Check that the budgets of all nodes together fit into memory, which no single node can know. A malformed size is
+    // left for the nodes to refuse.
     const memoryBytes = parseSize(given.memory ?? cli.io.env["KVORUM_MEMORY"] ?? "");
     const shortage = memoryBytes === undefined ? undefined : checkMemory(memoryBytes, availableMemory(), options.nodes);
     if (shortage !== undefined) cli.say(shortage);
@@ -149,7 +152,8 @@ function countOrAuto(text: string): number | "auto" {
 }
 
 /**
- * How many nodes to run. A folder that was founded with more nodes needs all of them: partitions have their replicas there.
+ * How many nodes to run. A data directory that was bootstrapped with more nodes needs all of them, because they hold
+ * replicas.
  * @throws CliError if the flags ask for fewer
  */
 export function nodesOf({ nodes, processes, data }: Omit<DevFlags, "portBase">, cores: number): number {
@@ -179,7 +183,8 @@ function handedOnArgs(dev: Command): string[] {
 async function runDev(cli: Cli, options: DevOptions, args: readonly string[], providesAll: boolean): Promise<ExitCode> {
   const stop = new StopRequest(cli.io);
   cli.io.outlivesReader = true;
-  // `npm start` passes SIGTERM on to a shell, and that ends without telling this process.
+  // `npm start` passes SIGTERM on to its shell, which ends without passing it to this process. So stop when that shell
+  // ends.
   if (cli.io.env["npm_lifecycle_event"] === "start") stop.whenParentEnds();
   const temporary = options.data === undefined ? mkdtempSync(join(tmpdir(), "kvorum-dev-")) : undefined;
   const data = resolve(options.data ?? (temporary as string));
@@ -190,7 +195,7 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[], pr
   const command = startCommand(cli, args, options.nodes);
   try {
     for (const plan of plansOf(options, data, args)) {
-      // With --log-format json a line names its node itself, and programs read it.
+      // A line of `--log-format json` gets no prefix: it names its node itself, and must stay valid JSON.
       const say = (line: string): void =>
         cli.say(line.startsWith('{"time":') ? line : `${plan.name} | ${printable(line)}`);
       nodes.push(new ChildNode(plan, command, say));
@@ -203,7 +208,7 @@ async function runDev(cli: Cli, options: DevOptions, args: readonly string[], pr
   }
 }
 
-/** The arguments of each node: its name, folder and addresses, and the seeds through which it joins. */
+/** The arguments of each node: its name, data directory and addresses, and the seeds through which it joins. */
 export function plansOf(
   options: DevOptions,
   data: string,
@@ -231,16 +236,17 @@ export function plansOf(
 }
 
 /**
- * Removes environment variables that are meant for a single node, such as KVORUM_NAME: all nodes would use the same
- * value.
+ * The command and environment that start each node. Variables that are meant for a single node, such as KVORUM_NAME,
+ * are removed, because all nodes would get the same value.
  */
 function startCommand(cli: Cli, handed: readonly string[], nodes: number): ChildNodeProcess {
   const env = Object.fromEntries(Object.entries(cli.io.env).filter(([name]) => !ownVariables.includes(name)));
   delete env["KVORUM_CONFIG"];
-  // People get warnings and errors only, unless they ask for more. A program that asks for a format gets the whole log.
+  // By default, the nodes log only warnings and errors. If a log format is given, a program is reading, and it gets the
+  // whole log.
   if (!handed.includes("--log-format") && !env["KVORUM_LOG_FORMAT"]) env["KVORUM_LOG_LEVEL"] ||= "warn";
   if (!env["KVORUM_MEMORY"]?.trim()) env["KVORUM_MEMORY"] = String(defaultMemory(availableMemory(), nodes));
-  // Used only if the cluster asks for tokens, and only when it is founded.
+  // A common join token. The nodes use it only if they bootstrap a cluster that requires tokens.
   env["KVORUM_JOIN_TOKEN"] = `kvorum_${randomBytes(TOKEN_BYTES).toString("hex")}`;
   const [command, ...args] = cli.services.startCommand;
   return { command, args: [...args, "--exit-with-parent"], env };
@@ -249,13 +255,19 @@ function startCommand(cli: Cli, handed: readonly string[], nodes: number): Child
 interface Watching {
   readonly data: string;
   readonly stop: StopRequest;
-  /** How each node is started again: also with an empty folder it then joins the others, instead of founding a cluster. */
+  /**
+   * The arguments with which the user can restart each node. They all have seeds, so that a node with an empty data
+   * directory joins the others instead of bootstrapping a cluster.
+   */
   readonly again: readonly ChildNodePlan[];
   /** Whether `dev` has added {@link ALL_PROVIDED} by itself. */
   readonly providesAll: boolean;
 }
 
-/** Runs until the command is told to stop, or until the last node has ended. */
+/**
+ * Waits until the nodes are ready, and prints their addresses. Then it runs until the command is told to stop, or until
+ * the last node has ended.
+ */
 async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching): Promise<ExitCode> {
   const { data, stop, again, providesAll } = watching;
   const allReady = Promise.all(nodes.map(({ ready }) => ready)).then(() => untilServing(cli, nodes, data));
@@ -284,8 +296,8 @@ async function watch(cli: Cli, nodes: readonly ChildNode[], watching: Watching):
 }
 
 /**
- * `dev` prints `ready` when requests succeed. That may be later than the `ready` lines of the nodes, which have to find
- * each other first.
+ * Waits until requests succeed, before `dev` prints `ready`. That may be later than the nodes' own `ready` lines,
+ * because they have to find each other first.
  */
 async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string): Promise<"ready"> {
   const urls = nodes.map(({ plan }) => `http://${plan.http}`);
@@ -297,7 +309,10 @@ async function untilServing(cli: Cli, nodes: readonly ChildNode[], data: string)
   return "ready";
 }
 
-/** Reports a node that ends. The others continue, so that one can see how the cluster copes with the loss. */
+/**
+ * Waits for the stop, and meanwhile reports each node that ends. The others keep running, so that the user can see how
+ * the cluster copes with the loss.
+ */
 async function untilStopped(
   cli: Cli,
   nodes: readonly ChildNode[],

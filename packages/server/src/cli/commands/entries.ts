@@ -1,4 +1,7 @@
-/** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
+/**
+ * `entries` and `range`: the listings that include values. With `--json` they wait for the last page, because the
+ * output is one document.
+ */
 import { bareCursor, boundCursor, KEY_CURSOR_MARK, limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { ListedItem } from "../../rest-client/envelope.js";
@@ -85,7 +88,7 @@ export function addEntryCommands(program: Command, cli: Cli): void {
   );
 }
 
-/** Prints the rows page by page, or with `--json` returns them. */
+/** Requests all pages up to `--limit`, and prints their rows. With `--json` it returns the rows instead. */
 export async function list(
   cli: Cli,
   ask: AskPage,
@@ -115,11 +118,15 @@ function itemPages(api: KvorumApi, bucket: string, prefix: string | undefined): 
   };
 }
 
-/** Without documents, whole envelopes. Keys that were deleted in the meantime are left out. */
+/**
+ * The pages of a bucket that is not ordered. Unless merged documents are wanted, it lists the keys and reads each one's
+ * whole envelope. Keys that were deleted in the meantime are left out.
+ */
 function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefined): AskPage {
   return async (limit, cursor, siblings) => {
     if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);
-    // Keys and entries have the same order, and the user's cursors are those of entries.
+    // The user's cursors are those of an `entries` listing, while the requests here list `keys`. Both have the same
+    // order, so one kind of cursor is converted into the other.
     const keys = ["keys", bucket, prefix ?? ""] as const;
     const entries = ["entries", bucket, prefix ?? ""] as const;
     const bare = cursor && bareCursor(entries, cursor);
@@ -139,7 +146,7 @@ function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefine
   };
 }
 
-/** A row without siblings has only its names. */
+/** Formats one row as a line. A row without any value shows only its key and sort key. */
 export function lineOf(cli: Cli, row: Row): string {
   const { key, sort, siblings, paths = [] } = row;
   const name = [key, sort].flatMap((part) => (part === undefined ? [] : keyLine(part))).join("\t");
@@ -152,6 +159,6 @@ export function lineOf(cli: Cli, row: Row): string {
   const shown = printable(document ?? text);
   const questions = paths.length === 0 ? "" : `\t(${questionsInLine(row)})`;
   const width = Math.max(VALUE_WIDTH_MIN, cli.width - name.length - 8 - (questions === "" ? 0 : questions.length + 8));
-  // In a pipe nothing is cut.
+  // Values are shortened only at a terminal, so that a pipe gets them whole.
   return `${name}\t${cli.io.stdout.isTTY === true ? shortened(shown, width) : shown}${questions}\n`;
 }

@@ -59,7 +59,7 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
   const { key, equal = [], prefix, reverse, r, timeout } = options;
   const bounds = [options.start, options.end];
   const [start, end] = bounds.map((text) => (text === undefined ? text : indexValueOf(text)));
-  // The server takes an empty key for none.
+  // Validate the query here, including `--key`, because the server would take an empty key for no key at all.
   const problem =
     indexNameProblem(index) ??
     indexFilterProblem({ equal: equal.map(indexValueOf), prefix, start, end }) ??
@@ -75,13 +75,14 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
     found += page.entries.length;
     return [page.entries, page.cursor];
   };
-  // An index goes by the merged value, so that is what the results show.
+  // An index is built from a key's merged value, so the results show that value instead of the siblings.
   const shown = { ...options, document: true };
   const { rows, cursor } = await list(cli, ask, shown);
   if (options.json === true) await printItems(cli, shown, { entries: rows, cursor });
   else if (cursor !== null) cli.say(`there may be more: continue with --cursor ${cursor}`);
   if (found > 0) return;
-  // The search has succeeded, also if its status cannot be read.
+  // The indexes' status only serves a hint about the empty result. If it cannot be read, the search has still
+  // succeeded.
   const views = await api.indexes(bucket).catch(() => []);
   for (const view of views) if (view.name === index) warnOfPaths(cli, view);
 }

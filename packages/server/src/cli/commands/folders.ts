@@ -1,4 +1,4 @@
-/** `check`, `reinstate`: commands that work on the files of a data folder. */
+/** `check` and `reinstate`: commands that work on the files of a data directory while no node runs on it. */
 import { resolve } from "node:path";
 import { advice } from "@kvorum/core/checks";
 import type { Log } from "@kvorum/core";

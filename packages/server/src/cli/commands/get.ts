@@ -1,4 +1,4 @@
-/** What `get` prints: a value's bytes, its siblings, or what a write that follows needs. */
+/** What `get` prints: a value's bytes, its siblings, or the causal context or version for a later write. */
 import type { ItemKey } from "@kvorum/client";
 import { shownNames } from "@kvorum/core/checks";
 import { isUtf8 } from "node:buffer";
@@ -71,7 +71,10 @@ export async function getValue(
   return exitCodes.done;
 }
 
-/** A missing key has a context too, except in a consistent bucket and in a local read. */
+/**
+ * `--only-context`: prints the causal context. A missing key has one too, except in a strongly consistent bucket and in
+ * a local read.
+ */
 async function getContext(
   cli: Cli,
   api: KvorumApi,
@@ -79,7 +82,8 @@ async function getContext(
   key: ItemKey,
   read: ReadOptions,
 ): Promise<ExitCode> {
-  // The context of a document names its read, and is good for every other write too.
+  // Read the key as a document. That context also identifies this read, which a write of a document needs, and it works
+  // for every other write too.
   const { context, version } = (await api.envelope(bucket, key, { ...read, document: true })).envelope;
   if (version !== undefined)
     throw usageError(`the bucket ${bucket} is consistent, and has no contexts: use --only-version`);
@@ -105,7 +109,10 @@ async function getVersion(
   return exitCodes.done;
 }
 
-/** Writes the bytes as they are, except to a terminal, which a value could otherwise clear or rename. */
+/**
+ * Prints a value's bytes unchanged, except to a terminal. There control characters are escaped, because they could
+ * clear the screen or change its title.
+ */
 export async function printValue(cli: Cli, value: Buffer, { raw = false }: GetOptions): Promise<void> {
   if (raw || cli.io.stdout.isTTY !== true) return await cli.print(value);
   if (isUtf8(value)) return await cli.print(printableLines(value.toString("utf8")));
@@ -130,7 +137,7 @@ async function getSibling(
   return exitCodes.done;
 }
 
-/** Shows a value's version on stderr. A context is long, and is shown only at a terminal. */
+/** Prints a value's version on stderr. A causal context is long, so it is printed only at a terminal. */
 function tellOfValue(cli: Cli, reply: HttpReply): void {
   const { body, headers } = reply;
   const version = versionOf(reply);
@@ -187,7 +194,10 @@ async function showSiblings(
   return exitCodes.siblings;
 }
 
-/** The command that loses least. To pick one version discards the changes of the others at all paths. */
+/**
+ * Suggests the `resolve` command that discards the least. Picking one whole version is the last choice, because it
+ * discards the other versions' changes at all paths.
+ */
 function adviceFor(
   cli: Cli,
   shown: Envelope,

@@ -1,10 +1,12 @@
-/** `health`: whether a node takes requests, as an exit code for containers, init systems and scripts. */
+/**
+ * `health`: reports by its exit code whether a node is ready for requests, for containers, init systems and scripts.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { addClientCommand, duration, ofOneNode, type Cli, type ClientOptions } from "../cli.js";
 
 interface HealthOptions extends ClientOptions {
-  /** Milliseconds. */
+  /** How long to wait for the node to become ready, in milliseconds. */
   readonly wait?: number;
 }
 

@@ -1,4 +1,7 @@
-/** `history`: the discarded candidates and overwritten values of a key, to view and to restore. */
+/**
+ * `history`: lists and restores the values of a key that were discarded from conflicts, or overwritten under
+ * last-write-wins.
+ */
 import type { Command } from "commander";
 import { keyPath } from "../../rest-client/paths.js";
 import type { KvorumApi } from "../../rest-client/api.js";
@@ -24,7 +27,7 @@ interface PastVersion extends SiblingView {
 }
 
 interface HistoryDocument {
-  /** The newest first. */
+  /** The key's retained versions, the newest first. */
   readonly versions: readonly PastVersion[];
 }
 
@@ -112,7 +115,10 @@ function lineOf(version: PastVersion): string {
   return version.discarded?.absent === true ? "(removed)" : valueLine(version, VALUE_CHARS);
 }
 
-/** The next write of the key changes the numbers: then the number that a person has seen is that of another version. */
+/**
+ * Refuses to restore a version by its number in the list. The next write of the key shifts those numbers, so the number
+ * that the user saw could by now mean another version.
+ */
 function refuseNumber(restore: string | undefined): void {
   if (restore === undefined || !/^\d+$/.test(restore)) return;
   throw usageError(

@@ -1,4 +1,4 @@
-/** `link`: merges buckets with those of another cluster (decision 85). */
+/** `link`: manages the replication of buckets between this cluster and another (decision 85). */
 import type { LinkStatus } from "@kvorum/core";
 import { coverageText, operands, quote } from "@kvorum/core/checks";
 import { Argument, type Command } from "commander";
@@ -25,7 +25,7 @@ interface LinkOptions extends ClientOptions, LinkTokenOptions {
 
 type Action = keyof typeof optionsOf;
 
-/** Those that an action takes, beside the options of all client commands. */
+/** The options that each action takes, in addition to those of all client commands. */
 const optionsOf = {
   invite: ["bucket", "prefix", "readOnly", "keepDeletes"],
   add: ["to", "linkToken", "linkTokenFile", "ca", "insecure", "merge"],
@@ -42,7 +42,10 @@ const ACTIONS_HELP =
   "NAME  remove the link at this site; the buckets keep their keys";
 
 const WAIT_MS = 10 * 60_000;
-/** The node calls one address after the other, and then asks its own members. */
+/**
+ * How long `link add` waits for its response: the node tries the other site's addresses one after the other, and
+ * afterwards asks its own members.
+ */
 const ADD_MS = { eachAddress: 75_000, afterwards: 30_000 };
 const MERGE_WARNING =
   "warning: --merge keeps the data of both sites, so a deleted key returns if one site has garbage-collected " +
@@ -86,7 +89,8 @@ export function addLinkCommand(program: Command, cli: Cli): void {
       }
       if (!name) throw usageError(`${action} needs the link's name, such as: kvorum link ${action} hq`);
       const run = { invite, add, wait, resync, remove }[action];
-      // The timeout of `wait` is not that of its requests, which get the shortest one.
+      // The `--timeout` of `wait` limits the whole wait. Passing 0 here gives its single requests the shortest idle
+      // timeout.
       return cli.client(action === "wait" ? { ...options, timeout: 0 } : options, (api) =>
         run(cli, api, name, options),
       );
@@ -97,7 +101,10 @@ function items(list: string, before: readonly string[] = []): readonly string[] 
   return [...before, ...list.split(/[,\s]/).filter((item) => item !== "")];
 }
 
-/** Ignoring one would mislead: `add --bucket carts` would link all buckets of the invitation. */
+/**
+ * Refuses options that belong to another action. Ignoring them would mislead: `add --bucket carts` would link all
+ * buckets of the invitation.
+ */
 function refuseOtherOptions(command: Command, action: Action): void {
   for (const option of command.options) {
     const name = option.attributeName();
@@ -117,13 +124,14 @@ async function list(cli: Cli, api: KvorumApi, options: LinkOptions): Promise<voi
 async function invite(cli: Cli, api: KvorumApi, name: string, options: LinkOptions): Promise<void> {
   const { bucket: buckets = [], prefix, readOnly, keepDeletes } = options;
   if (buckets.length === 0) throw usageError("--bucket is missing, such as --bucket carts,stock");
-  // An unset variable in a script must not open the whole bucket.
+  // Refuse an empty prefix, so that an unset variable in a script does not share the whole bucket.
   if (prefix === "") throw usageError("--prefix is empty; leave it out to link all keys");
   const order = { buckets, prefix, readOnly, keepDeletes: keepDeletes && keepDeletes / 1_000 };
   const link = await api.submit<LinkStatus & { readonly token: string }>("PUT", pathOf(name), order);
   if (options.json === true) return await cli.printJson(link);
   await cli.print(`${link.token}\n`);
-  // A script keeps stdout secret, but its stderr often goes to a log.
+  // The token is repeated on stderr only at a terminal. A script keeps its stdout secret, but its stderr often goes to
+  // a log.
   const token = cli.io.stdout.isTTY === true && cli.io.stderr.isTTY === true ? link.token : "TOKEN";
   const ca = api.http.security.tls === undefined ? "" : " --ca ca.crt";
   cli.say(

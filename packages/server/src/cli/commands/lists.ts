@@ -90,7 +90,7 @@ async function listKeys(cli: Cli, api: KvorumApi, bucket: string, options: KeysO
   else if (cursor !== null) cli.say(`there are more: continue with --cursor ${cursor}`);
 }
 
-/** The nodes read the whole bucket for this, but send no value here. */
+/** `keys --largest`: lists the largest keys. The nodes read the whole bucket for this, but send only the sizes. */
 async function listLargest(cli: Cli, api: KvorumApi, bucket: string, options: KeysOptions): Promise<void> {
   await refuseTable(api, bucket);
   let largest: { readonly key: string; readonly sort: string | undefined; readonly bytes: number }[] = [];
@@ -136,7 +136,8 @@ async function listConflicts(
     });
     found.push(...page.conflicts);
     ({ total, cursor } = page);
-    // Keys that were unchecked for the first page may be missing from it.
+    // Keep the highest count of unchecked keys over all pages: a key that was unchecked for an earlier page may be
+    // missing from that page.
     const { others, unchecked = 0 } = page;
     if (others !== undefined) leftOut = { others, unchecked: Math.max(unchecked, leftOut.unchecked ?? 0) };
     if ("partial" in page) doubt = { partial: true };
@@ -156,13 +157,15 @@ async function listConflicts(
     try {
       contexts.set(each, (await api.context(each.bucket, each)) ?? null);
     } catch (error) {
-      // One owner is enough to list a key, but its context needs a quorum.
+      // A key without a read quorum is listed without its context: one owner is enough to list it, but its context
+      // needs a quorum.
       if (!(error instanceof CliError && error.problem.status === 503)) throw error;
     }
   });
   const conflicts = found.map((each) => ({ ...each, context: contexts.get(each) ?? null }));
   if (json === true) return await cli.printJson({ conflicts, cursor, total, ...leftOut, ...doubt });
-  // The commands are for scripts. At a terminal they would break the lines, and `resolve` needs no context there.
+  // The column with `resolve` commands is for scripts. At a terminal it would wrap the lines, and the interactive
+  // `resolve` needs no context.
   const isTerminal = cli.io.stdout.isTTY === true;
   const hasSorts = conflicts.map(readableName).some(({ sort }) => sort !== undefined);
   const rows = conflicts.map((each) => {
