@@ -92,7 +92,7 @@ export const startMessages = declared({
   /**
    * Asks the receiver to store the sender's latest signed *tick*, a counter that rises as the sender writes to its
    * disk. If the sender later starts with a lower tick than this, its data directory is an old copy. The response is
-   * `start-said`, with the verdict `fine` once the tick is stored.
+   * `start-said`, with the verdict `fine` once the tick is stored. A tick without a request ID gets no response.
    */
   tick: request({ number: 247, size: "small", carries: "no-state", ...fields({ mark: tickMark }) }),
 });

@@ -86,22 +86,31 @@ export class Ticks {
       // Wait for the right moment to store the next tick. `storage.changed` wakes this task just before a batch of data
       // is applied, so the tick is written in that batch and needs no fsync of its own. If a tick is already due, the
       // wait for such a batch has a timeout.
+      const isBusy = this.#isDue && this.#flushed > 0;
       if (this.#isDue) yield* flush.next();
       else yield* storage.changed.wait(IDLE);
       this.#isRefused = !(yield* this.#count());
-      if (!this.#isRefused) this.sendToAll();
+      if (!this.#isRefused) {
+        if (isBusy) this.#askOneAndTellOthers();
+        else this.sendToAll();
+      }
       this.#progress.wake();
       yield* sleep(clock, this.#isRefused ? settings.gossipIntervalMs : limits.tickIntervalMs, IDLE);
     }
   }
 
   /**
-   * Sends the last tick to each live witness (a member that keeps this node's ticks) that has not stored it yet. Such a
-   * member has only just become a witness, or has missed the message. Call this in each round of gossip.
+   * Sends the last tick to each live witness (a member that keeps this node's ticks) that has not confirmed it yet. Such
+   * a member has only just become a witness, has missed the message, or was not asked for a response. Call this in each
+   * round of gossip.
    */
   look(): void {
-    for (const name of this.#liveWitnesses())
-      if (this.#storedBy(name) < this.#flushed) this.#options.scope.start(this.#send(name));
+    // If the data has changed again, the next tick is about to go to every witness anyway.
+    const isNextComing = this.#isDue && !this.#isRefused;
+    for (const name of this.#liveWitnesses()) {
+      const stored = this.#storedBy(name);
+      if (stored < this.#flushed && !(isNextComing && stored > 0)) this.#options.scope.start(this.#send(name));
+    }
     this.#progress.wake();
   }
 
@@ -186,9 +195,29 @@ export class Ticks {
     return this.#flushed === this.#counted;
   }
 
+  /**
+   * Sends the last tick to all witnesses, but asks only one live witness, in turn, for a response. While writes keep
+   * coming, each response would wake this process only to confirm a tick that the next one is about to replace.
+   */
+  #askOneAndTellOthers(): void {
+    const { peers, scope } = this.#options;
+    const live = this.#liveWitnesses();
+    const asked = live[this.#flushed % live.length];
+    const mark = this.#mark();
+    for (const name of this.#witnesses()) {
+      if (name === asked) scope.start(this.#send(name));
+      else peers.tell(name, { kind: "tick", mark });
+    }
+  }
+
+  #mark(): TickMark {
+    const { environment, proof, boot } = this.#options;
+    return proof.tickMark(environment.identity.clusterId, { boot, tick: this.#flushed });
+  }
+
   *#send(name: string): Task {
-    const { environment, peers, membership, proof, boot } = this.#options;
-    const mark = proof.tickMark(environment.identity.clusterId, { boot, tick: this.#flushed });
+    const { peers, membership } = this.#options;
+    const mark = this.#mark();
     const instance = membership.memberTable.instanceOf(name);
     const reply = yield* ask(peers, name, { kind: "tick", mark }, limits.tickAskMs);
     if (reply.kind !== "start-said" || !this.agreeWith(name, reply.ticks) || reply.answer !== "fine") return;

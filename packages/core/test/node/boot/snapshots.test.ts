@@ -10,6 +10,7 @@ import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 import { ConsistentBucket } from "../consensus/consistent-bucket.js";
 import { TestStorage } from "../test-storage.js";
+import { intercept } from "../wiretap.js";
 
 const OLD_COPY = /^copy: the data directory of n3 is an old copy, such as a restored snapshot: n\d+ knows of later/;
 const quick = { reapIntervalMs: 200, messageLifeMs: 500 };
@@ -227,6 +228,55 @@ describe("a snapshot of a running node that is put back", () => {
     cluster.wait((done) => reinstate(testPrimitives, snapshot, 1_700_000_000_000, done));
     cluster.start("n3", snapshot);
     expectAccepted(cluster);
+  });
+});
+
+describe("while writes keep coming", () => {
+  function keepWriting(cluster: TestCluster, ms: number): void {
+    const key = keys.find((each) => cluster.owners(each).includes("n3"))!;
+    const untilMs = cluster.timeline.nowMs + ms;
+    while (cluster.timeline.nowMs < untilMs) {
+      cluster.put("n3", key, "v", { w: "all", context: cluster.contextOf("n3", key) });
+      cluster.timeline.run(10);
+    }
+  }
+
+  it.each(["n1", "n2", "n4", "n5"])("%s alone refuses a snapshot that is one tick old", (witness) => {
+    const cluster = filled(5);
+    keepWriting(cluster, 1_000);
+    const snapshot = snapshotOf(cluster, "n3");
+    keepWriting(cluster, limits.tickIntervalMs + 3 * limits.tickFlushWaitMs);
+    for (const name of cluster.members.keys()) if (name !== witness) cluster.kill(name);
+    cluster.start("n3", snapshot);
+    expect(untilRefused(cluster)).toMatch(OLD_COPY);
+  });
+
+  it("each tick gets one response, and each witness is asked in turn", () => {
+    const cluster = filled(5);
+    keepWriting(cluster, 500);
+    const ticks: string[] = [];
+    const responses: string[] = [];
+    intercept(cluster, "n1", (message, deliver, from) => {
+      if (message.kind === "tick" && from === "n3") ticks.push(from);
+      deliver(message);
+    });
+    intercept(cluster, "n3", (message, deliver, from) => {
+      if (message.kind === "start-said") responses.push(from);
+      deliver(message);
+    });
+    keepWriting(cluster, 3_000);
+    expect(ticks.length).toBeGreaterThan(20);
+    expect(responses.length).toBeLessThan(1.5 * ticks.length);
+    expect(new Set(responses).size).toBe(4);
+  });
+
+  it("tombstones are still reaped", () => {
+    const cluster = filled(5);
+    const written = keys.find((each) => cluster.owners(each).includes("n3"));
+    deleteAll(cluster);
+    const isLeft = (key: string): boolean => key !== written && isStored(cluster, cluster.owners(key)[0]!, key);
+    for (let seconds = 0; seconds < 20 && keys.some(isLeft); seconds++) keepWriting(cluster, 1_000);
+    expect(keys.filter(isLeft)).toEqual([]);
   });
 });
 
