@@ -76,12 +76,15 @@ describe("a node whose memory is used up", () => {
     await node.http.put(kv("b", "large"), LARGE, JSON_TYPE);
     await node.http.send("PATCH", "/v1/buckets/items", {}, '{"ordered":true}');
     await node.http.put(`${kv("items", "a")}?sort=1`, LARGE, JSON_TYPE);
+    // A node that is so short of memory takes no new keys either, so the writes below go to existing ones.
+    for (const key of ["small", "replicated", "TCP", "a URL"]) await node.http.put(kv("b", key), "v");
     await createTable(node);
     await dynamo(node, "PutItem", { TableName: "table", Item: itemOf(0) });
     expect(await said("risk")).not.toContain("memory");
     expect(await metrics()).toContain("kvorum_memory_short 0\n");
     process.kill(node.pid, "SIGURG");
     await until("it is short of memory", async () => (await metrics()).includes("kvorum_memory_short 1\n"));
+    await until("its memory is full", async () => (await said("risk")).includes("the memory of n1 is full"));
   });
 
   it("I1571: refuses large requests over HTTP without an effect, and serves small ones", async () => {
@@ -103,6 +106,7 @@ describe("a node whose memory is used up", () => {
     }
     expect((await http.get(kv("b", "new"))).status).toBe(404);
     expect((await http.put(kv("b", "small"), "v")).status).toBe(204);
+    expect((await http.put(kv("b", "new"), "v")).status).toBe(507);
   });
 
   it.each(["TCP", "a URL"])("I1571: does the same for a client over %s", async (way) => {

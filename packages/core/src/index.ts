@@ -91,7 +91,7 @@ export * from "./ports/session.js";
 export * from "./ports/reserve.js";
 export * from "./ports/storage.js";
 export { majority } from "./quorum/needed.js";
-export { MEMORY_SHORT, type MemoryGauge, type RealMemory } from "./ports/memory-gauge.js";
+export { MEMORY_SHORT, type KeyRoom, type MemoryGauge, type RealMemory } from "./ports/memory-gauge.js";
 export { CERTIFICATE_TOPIC, CERTIFICATE_WARNING_MS, type CertificateReport } from "./replication/certificate-risk.js";
 export { EVERYONE } from "./replication/copy-notes.js";
 export { decodeRecord, type LocalRecord } from "./replication/record.js";

@@ -92,8 +92,16 @@ export interface Failure {
  * - `disk-full`: the disk refused a write for lack of space.
  * - `fact-skipped`: a piece of cluster metadata in the data directory is invalid, and is ignored.
  * - `majority-lost`: most owners of a partition have lost their copies, so its registers may lack writes.
+ * - `memory-full`: a new key was refused for lack of memory.
  */
-export const faultKinds = ["request-failed", "message-failed", "disk-full", "fact-skipped", "majority-lost"] as const;
+export const faultKinds = [
+  "request-failed",
+  "message-failed",
+  "disk-full",
+  "fact-skipped",
+  "majority-lost",
+  "memory-full",
+] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 /**
@@ -149,3 +157,6 @@ export const CLIENT_GONE = /* @__PURE__ */ fail("stopping", "the client is gone"
 
 /** What an operator can do about a full disk. The log, the risk report and refused writes all say it. */
 export const WAYS_OUT = "enlarge the disk, remove other files from it, or delete keys, a bucket or a table";
+
+/** What an operator can do about a node whose memory is full. */
+export const WAYS_TO_MEMORY = "give it more memory, add members, or delete keys, a bucket or a table";

@@ -53,6 +53,10 @@ export class Faults {
     else this.#lasting.delete(kind);
   }
 
+  isLasting(kind: FaultKind): boolean {
+    return this.#lasting.has(kind);
+  }
+
   /** The number of faults of each kind since the node was started. */
   get counts(): Readonly<Record<FaultKind, number>> {
     const counts = faultKinds.map((kind) => [kind, this.#counted.get(kind)?.count ?? 0]);

@@ -1,6 +1,20 @@
 /** How close a node's real memory is to its limit (I1570). The simulator has no such limit, and so no gauge. */
 import { fail } from "../base/failure.js";
 
+/**
+ * Decides whether a node may store a key of which it has no record yet (I2520). Each record takes memory in the store's
+ * index, and keeps it until the record is removed.
+ */
+export interface KeyRoom {
+  /**
+   * Whether a record may be added now. `isReserved` marks one that a full node accepts for a while longer, because
+   * deletes depend on it. This never measures or frees memory, so it may be called in the middle of a write.
+   */
+  admit(isReserved: boolean): boolean;
+  /** Reports that a record was removed, whose place in the index another key can take. */
+  release(): void;
+}
+
 export interface MemoryGauge {
   /** Whether the memory was near the limit when it was last measured. */
   readonly isNear: boolean;

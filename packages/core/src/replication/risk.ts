@@ -4,7 +4,7 @@
  */
 import { shownNames } from "../base/names.js";
 import { clockErrorText, durationText, TIED_CLOCKS_ADVICE } from "../base/duration-text.js";
-import { WAYS_OUT, type Fault } from "../base/failure.js";
+import { WAYS_OUT, WAYS_TO_MEMORY, type Fault, type FaultKind } from "../base/failure.js";
 import { buildLine } from "./build-risk.js";
 import { certificateLines, type MemberCertificate } from "./certificate-risk.js";
 import type { JournalFindings } from "./journal-risk.js";
@@ -239,8 +239,12 @@ export function assessRisk(facts: RiskFacts): RiskView {
   const risks = [...own, ...(links?.risks ?? [])];
   const linksAtRisk = links?.atRisk ?? [];
   const ok = risks.length === 0;
-  const full = view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on);
-  const withRoom = new Map([...said].filter(([name]) => !full.includes(name)));
+  const membersWith = (fault: FaultKind): string[] =>
+    view.faults.filter(({ kind, isLasting }) => kind === fault && isLasting).map(({ on }) => on);
+  const hasMajoritiesWithout = (names: readonly string[]): boolean =>
+    hasMajorities({ ...facts, said: new Map([...said].filter(([name]) => !names.includes(name))) });
+  const full = membersWith("disk-full");
+  const outOfMemory = membersWith("memory-full");
   const verdict = verdictOf({
     isAtRisk: !ok,
     replicas: facts.replicas,
@@ -250,10 +254,12 @@ export function assessRisk(facts: RiskFacts): RiskView {
     down: membersDown,
     fewest: underReplicated.fewest ?? facts.replicas,
     full,
+    outOfMemory,
     hasConsistent: facts.hasConsistent,
     isLinkBehind: linksAtRisk.length > 0,
     hasMajorities: hasMajorities(facts),
-    hasMajoritiesWithRoom: hasMajorities({ ...facts, said: withRoom }),
+    hasMajoritiesWithRoom: hasMajoritiesWithout(full),
+    hasMajoritiesForNewKeys: hasMajoritiesWithout([...full, ...outOfMemory]),
   });
   return {
     ok,
@@ -503,6 +509,10 @@ function faultText({ kind, count, agoMs, id, isLasting, on }: Fault & { readonly
       return isLasting
         ? `the disk of ${on} is full, and it stores nothing new: ${WAYS_OUT}`
         : `the disk of ${on} was full until ${durationText(agoMs)} ago; other members are sending what it missed`;
+    case "memory-full":
+      return isLasting
+        ? `the memory of ${on} is full, and it stores no new keys: ${WAYS_TO_MEMORY}`
+        : `the memory of ${on} was full until ${durationText(agoMs)} ago; other members are sending what it missed`;
     case "request-failed":
       return (
         `${counted(count, "request", "requests")} to ${on} failed because of a fault in the node or its disk, ` +

@@ -28,6 +28,8 @@ export interface VerdictFacts {
   readonly down: readonly string[];
   /** Members that are up, and whose disk is full. */
   readonly full: readonly string[];
+  /** Members that are up, and refuse new keys because their memory is full. */
+  readonly outOfMemory: readonly string[];
   /** The lowest number of live and synced replicas that a partition has. */
   readonly fewest: number;
   /** Whether in every partition enough owners can vote for a consistent write. */
@@ -37,6 +39,8 @@ export interface VerdictFacts {
    * not full.
    */
   readonly hasMajoritiesWithRoom: boolean;
+  /** The same, counting only the owners of which neither the disk nor the memory is full. */
+  readonly hasMajoritiesForNewKeys: boolean;
   /** Whether any bucket or table is strongly consistent. */
   readonly hasConsistent: boolean;
   readonly isLinkBehind: boolean;
@@ -73,10 +77,14 @@ function failureOf(facts: VerdictFacts): string | undefined {
       "Writes of some keys fail in consistent buckets and tables, and so may their reads: too few of their " +
       "replicas have room on their disks"
     );
+  if (up.length - new Set([...full, ...facts.outOfMemory]).size < quorum)
+    return "Reads, overwrites and deletes are working, and new keys are refused: too few members have free memory";
+  if (hasConsistent && !facts.hasMajoritiesForNewKeys)
+    return "Some new keys are refused in consistent buckets and tables: too few of their replicas have free memory";
   return undefined;
 }
 
-function adviceOf({ replicas, quorum, up, down, full, fewest, isLinkBehind }: VerdictFacts): string[] {
+function adviceOf({ replicas, quorum, up, down, full, outOfMemory, fewest, isLinkBehind }: VerdictFacts): string[] {
   const steps: string[] = [];
   if (fewest > 0 && fewest < quorum && up.length >= quorum)
     steps.push("A read of these keys may miss recent writes, and strict requests and lists of keys fail.");
@@ -88,6 +96,7 @@ function adviceOf({ replicas, quorum, up, down, full, fewest, isLinkBehind }: Ve
     steps.push(advice.whileDown(down.length));
   }
   if (full.length > 0) steps.push(`Make room on the ${full.length === 1 ? "disk" : "disks"} of ${listed(full)}.`);
+  if (outOfMemory.length > 0) steps.push(`Give ${listed(outOfMemory)} more memory, or delete keys.`);
   if (up.length + down.length < replicas) steps.push(`Add members until there are ${replicas}.`);
   if (isLinkBehind) steps.push("While a link is behind, recent writes may be at one site only.");
   return steps;

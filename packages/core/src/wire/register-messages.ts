@@ -72,7 +72,7 @@ export interface Accepts {
  *   empty.
  * - `fenced`: it has a different assignment for the partition, which is in `records`.
  * - `abstains`: it may have lost promises or votes, so it takes no part.
- * - `full`: its disk is full.
+ * - `full`: its disk is full, or the key is new to it and its memory is full.
  * - `again`: the state did not fit into this response, so the requester must ask again.
  */
 export type OwnerSaid =

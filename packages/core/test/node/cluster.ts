@@ -70,6 +70,10 @@ export class TestCluster {
   access: ((name: string) => Pick<AccessOptions, "isWanted" | "joinToken">) | undefined;
   /** Further options of every member, such as functions. Set them before any member starts. */
   more: Partial<StartOptions> = {};
+  /** The members that refuse new keys, as if their memory were full. */
+  readonly outOfMemory = new Set<string>();
+  /** How many records each member has reported as removed to its `KeyRoom`. */
+  readonly released = new Map<string, number>();
   /** Is told of each node before it begins. The timers of its clock end with its process. */
   onNode: ((node: Node, clock: Clock) => void) | undefined;
   /** The files with the key by which members know each other, by member. */
@@ -202,6 +206,10 @@ export class TestCluster {
         ...defaultSettings,
         fastPath: hasFastPath,
         gossipIntervalMs: 100,
+        keyRoom: {
+          admit: (isReserved) => isReserved || !this.outOfMemory.has(member.name),
+          release: () => void this.released.set(member.name, (this.released.get(member.name) ?? 0) + 1),
+        },
         ...this.settings,
         zone,
         seeds,

@@ -182,6 +182,19 @@ describe("the verdict (I301)", () => {
     );
   });
 
+  it("I2523: says where new keys are refused for lack of memory", () => {
+    const faults = [{ kind: "memory-full", count: 1, agoMs: 0, id: "f", isLasting: true }] as const;
+    const full = { ...fresh, faults };
+    expect(verdict(four, {}, full)).toEqual({
+      level: "failing",
+      summary: "Reads, overwrites and deletes are working, and new keys are refused: too few members have free memory",
+      advice: "Give n1, n2, n3 and n4 more memory, or delete keys.",
+    });
+    const said = { n1: full, n2: full, n3: fresh, n4: fresh };
+    const levels = [false, true].map((hasConsistent) => assess(said, { members, hasConsistent }).verdict?.level);
+    expect(levels).toEqual(["degraded", "failing"]);
+  });
+
   it("says what to do", () => {
     expect(verdict(names)?.advice).toMatch(/^Start n4 again/);
     expect(verdict(["n1", "n4"])?.advice).toMatch(/may miss recent writes.* Start n2 and n3 again/);

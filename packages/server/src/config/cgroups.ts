@@ -74,7 +74,9 @@ function unescaped(field: string): string {
 function textOf(folder: string, file: string): string {
   try {
     return readFileSync(join(folder, file), "utf8");
-  } catch {
+  } catch (error) {
+    // A process without free file descriptors cannot read its limit, and must not conclude that it has none.
+    if (["EMFILE", "ENFILE", "ENOMEM"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     return "";
   }
 }

@@ -1,5 +1,5 @@
 /** Turns a node's configuration into the settings that the core takes. */
-import { limits, linkLimits, Starter, type MemoryGauge, type MemoryLimits } from "@kvorum/core";
+import { limits, linkLimits, Starter, type KeyRoom, type MemoryGauge, type MemoryLimits } from "@kvorum/core";
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
@@ -12,10 +12,12 @@ export function settingsOf(
   memory: MemoryLimits,
   diskBytes?: number,
   memoryGauge?: MemoryGauge,
+  keyRoom?: KeyRoom,
 ): ConstructorParameters<typeof Starter>[0]["settings"] {
   return {
     ...memory,
     memoryGauge,
+    keyRoom,
     zone: config.zone,
     changesZone: config.changesZone === true,
     weight: config.weight,

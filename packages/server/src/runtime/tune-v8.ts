@@ -37,7 +37,9 @@ export function tuneV8(budgetBytes: number): void {
  */
 const RETURNING_PAGES = { type: "major", execution: "sync", flavor: "last-resort" } as const;
 
-let collect: ((options?: typeof RETURNING_PAGES) => void) | undefined;
+type Collect = (options?: typeof RETURNING_PAGES) => void;
+
+let collect: Collect | undefined;
 
 /**
  * Runs a full collection. A thorough one takes longer, and also returns the heap's empty pages to the system. In an
@@ -47,4 +49,18 @@ export function collectGarbage(isThorough: boolean): void {
   collect ??= runInNewContext("globalThis.gc") as typeof collect;
   collect?.();
   if (isThorough) collect?.(RETURNING_PAGES);
+}
+
+/**
+ * Runs a thorough collection, also in an embedded node. That node must not refuse new keys because of its program's
+ * garbage. The flag is set only while the function is fetched, so the program's own contexts do not get it.
+ */
+export function forceCollection(): void {
+  collect ??= runInNewContext("globalThis.gc") as typeof collect;
+  if (collect !== undefined) return collectGarbage(true);
+  setFlagsFromString("--expose-gc");
+  const borrowed = runInNewContext("globalThis.gc") as Collect | undefined;
+  setFlagsFromString("--no-expose-gc");
+  borrowed?.();
+  borrowed?.(RETURNING_PAGES);
 }

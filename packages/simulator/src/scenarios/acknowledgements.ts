@@ -32,6 +32,26 @@ export const acknowledgements: readonly Scenario[] = [
     },
   },
   {
+    name: "a coordinator whose memory is full keeps no record of its dots, and uses none of them twice",
+    play: (scene) => {
+      scene.world.fillMemory("n1", true);
+      for (const by of ["c1", "c2"]) scene.put("n1", "k", { by });
+      scene.get("n1", "k", { by: "c3" });
+      scene.world.fillMemory("n1", false);
+      scene.put("n1", "k", { by: "c4" });
+      scene.get("n2", "k");
+    },
+  },
+  {
+    name: "a replica whose memory is full does not count for a new key",
+    play: (scene) => {
+      for (const name of ["n2", "n3"]) scene.world.fillMemory(name, true);
+      scene.put("n1", "k");
+      scene.get("n2", "k", { by: "c2" });
+      for (const name of ["n2", "n3"]) scene.world.fillMemory(name, false);
+    },
+  },
+  {
     name: "a coordinator alone is no quorum",
     play: (scene) => {
       scene.world.partition(["n1"], ["n2", "n3"], "both");

@@ -76,6 +76,8 @@ export class Member {
   startedAtMs = 0;
   /** The settings of the weight with which its next process starts. */
   weighting: Weighting = {};
+  /** Whether it refuses new keys, as a real node does whose memory is full. Records that may use the reserve are stored. */
+  isMemoryFull = false;
   #address: string;
   /** The member should run: if its process ends by itself, it is started again. */
   #wanted = false;
@@ -393,6 +395,7 @@ export class Member {
       settings: {
         ...(shape.isAsShipped === true ? { ...defaultSettings, zone, seeds } : settingsOf(shape, zone, seeds)),
         ...this.weighting,
+        keyRoom: { admit: (isReserved) => isReserved || !this.isMemoryFull, release: () => {} },
       },
       partitions: boot === 1 ? shape.partitions : undefined,
       replicas: boot === 1 ? shape.replicas : undefined,

@@ -428,6 +428,11 @@ export class SimulatedWorld implements World {
     this.member(name).disk.full = full;
   }
 
+  fillMemory(name: string, full: boolean): void {
+    this.chronicle.fault(full ? "memory-full" : "memory-free", name);
+    this.member(name).isMemoryFull = full;
+  }
+
   failFlush(name: string): void {
     this.chronicle.fault("fail-flush", name);
     this.member(name).disk.failNextFlush = true;

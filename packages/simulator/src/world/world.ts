@@ -177,6 +177,8 @@ export interface World {
   damageFact(name: string, pick: number): boolean;
   /** Makes writes fail for lack of space, until called with false. */
   fillDisk(name: string, full: boolean): void;
+  /** While its memory is full, a member stores no key of which it has no record. */
+  fillMemory(name: string, full: boolean): void;
   /** Makes the next flush fail. */
   failFlush(name: string): void;
   /** Reads and flushes take this many times as long; 1 is normal. */

@@ -56,6 +56,8 @@ const GROWTH_FITTED = 1.08;
 const DISTANCE_MAX = 128;
 /** A full table with this many entries is split in two, so that no write waits long for a huge table to be rebuilt. */
 const GROWN_ENTRIES_MAX = 65_536;
+/** A table with at least `slotsMin` slots is shrunk when removals have left it with less than this load. */
+const SPARSE = { load: 0.5, slotsMin: 64 } as const;
 const SLOTS_MIN = 4;
 const TWO_32 = 0x1_0000_0000;
 
@@ -103,6 +105,11 @@ export class EntryTable {
   /** Whether the table has become slow, because it is very large or its hashes are unevenly spread. */
   get wantsSplit(): boolean {
     return this.#wantsSplit;
+  }
+
+  /** Whether so many entries were removed that {@link fit} would free much of the table's memory. */
+  get isSparse(): boolean {
+    return this.#slots >= SPARSE.slotsMin && this.#count < this.#slots * SPARSE.load;
   }
 
   get bytes(): number {
@@ -207,7 +214,7 @@ export class EntryTable {
     return packed(this.#words, 0, this.#words.length);
   }
 
-  /** Shrinks the table to fit its entries, once a store is loaded. */
+  /** Shrinks the table to fit its entries. */
   fit(): void {
     const slots = fittedSlots(this.#count);
     if (slots < this.#slots) this.#fill(slots, this.all());

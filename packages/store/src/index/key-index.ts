@@ -138,7 +138,7 @@ export class KeyIndex {
     if (at < 0) return false;
     this.#lose(partition, table.words, at);
     if (before !== undefined) copyEntry(table.words, at, before, beforeAt);
-    entries.removeAt(high, at);
+    entries.removeAt(high, at, this.isLoading);
     if (entries.isEmpty) this.#partitions.delete(partition);
     return true;
   }

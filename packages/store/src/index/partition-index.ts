@@ -42,11 +42,19 @@ export class PartitionIndex {
     this.#split(place);
   }
 
-  /** Removes the entry at offset `at` from the table for the hashes whose upper 32 bits are `high`. */
-  removeAt(high: number, at: number): void {
+  /**
+   * Removes the entry at offset `at` from the table for the hashes whose upper 32 bits are `high`. A table that has
+   * become sparse is shrunk, so that deletes free memory (I2522). While the store is being opened, a table is sparse
+   * because its entries are still to come.
+   */
+  removeAt(high: number, at: number, isLoading = false): void {
     const place = this.#placeOf(high);
     const table = this.#tables[place] as EntryTable;
     table.removeAt(at);
+    if (table.isSparse && table.count > 0 && !isLoading) {
+      table.fit();
+      return this.#split(place);
+    }
     if (table.count > 0 || this.#tables.length === 1) return;
     this.#tables.splice(place, 1);
     this.#firstHighs.splice(Math.max(1, place), 1);

@@ -108,6 +108,17 @@ describe("the index of a partition with the items of ordered keys (I401)", () =>
     expect(index.tables.reduce((sum, { bytes }) => sum + bytes, 0) / keys.length).toBeLessThanOrEqual(44);
   });
 
+  it("I2522: gives back the memory of removed keys, and still finds the others", () => {
+    const index = new KeyIndex({ at: () => ({ gain() {}, lose() {}, unitsAt() {} }) } as unknown as SegmentSet);
+    const keys = itemsOf(new Rng(3), 20_000);
+    for (const each of keys) index.put(0, entryOf(each, 1));
+    const held = keys.splice(0, 2_000);
+    for (const each of keys) index.remove(0, each);
+    expect(index.bytes / held.length).toBeLessThan(80);
+    expect(shown(index.all(0))).toEqual(held.toSorted(byHash).flatMap((each) => shown(entryOf(each, 1))));
+    expect(held.every((each) => index.find(0, each) !== undefined)).toBe(true);
+  });
+
   it("gives any range in order and in small parts, also after tables were emptied", () => {
     const rng = new Rng(2);
     const index = new KeyIndex({ at: () => ({ gain() {}, lose() {}, unitsAt() {} }) } as unknown as SegmentSet);

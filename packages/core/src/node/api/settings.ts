@@ -2,7 +2,7 @@
 import { limits } from "../../base/limits.js";
 import { ampleMemory, type MemoryLimits } from "../../base/memory-shares.js";
 import { linkLimits } from "../../links/limits.js";
-import type { MemoryGauge } from "../../ports/memory-gauge.js";
+import type { KeyRoom, MemoryGauge } from "../../ports/memory-gauge.js";
 
 /** The addresses (`host:port`) at which others reach a node. They may differ from those on which it listens. */
 export interface AdvertisedAddresses {
@@ -18,6 +18,8 @@ export interface AdvertisedAddresses {
 export interface NodeSettings extends MemoryLimits {
   /** Measures how much memory the process really uses. Undefined in the simulator. */
   readonly memoryGauge?: MemoryGauge | undefined;
+  /** Without it, new keys are never refused for lack of memory. */
+  readonly keyRoom?: KeyRoom | undefined;
   readonly zone: string;
   /** Whether to move this member to `zone` if it joined the cluster with another zone. */
   readonly changesZone?: boolean;

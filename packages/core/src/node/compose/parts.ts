@@ -285,6 +285,7 @@ export class NodeParts {
     this.replica = new Replica({
       feedNumbers: this.feedNumbers,
       journal,
+      keyRoom: settings.keyRoom,
       hasFastPath: settings.fastPath,
       recentStatesBytesMax: settings.recentStatesBytesMax,
       primitives,

@@ -18,7 +18,7 @@ const NEEDS_MAJORITY = "a consistent bucket needs a majority of the key's replic
 
 const REASONS: Partial<Record<Heard["kind"], string>> = {
   abstains: "is being repaired, or has started and is waiting for the others (see `kvorum risk`)",
-  full: "has a full disk",
+  full: "has a full disk, or no memory for a new key",
   fenced: "disagrees about the key's replicas",
   outranked: "follows another proposer",
 };

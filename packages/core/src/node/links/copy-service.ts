@@ -33,7 +33,7 @@ const MOVED = "disagrees about the key's replicas";
 const UNREAPED = "has not yet garbage-collected an earlier delete of the key";
 const PROBLEMS = {
   durable: "",
-  full: "has a full disk",
+  full: "has a full disk, or no memory for a new key",
   failed: "can't write to its disk",
   refused: "refuses the state",
 };

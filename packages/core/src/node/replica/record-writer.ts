@@ -9,6 +9,7 @@ import { idOf, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET, TABLE_KEY_PREFIX } from "../../base/names.js";
 import { isRegisterBody, isSameDelete, isTombstone } from "../../consensus/register.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
+import type { KeyRoom } from "../../ports/memory-gauge.js";
 import type { EntryChanges, MetaWrite, Storage, RecordWrite, Reserve, StorageError } from "../../ports/storage.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { Addition } from "../../receipts/open-page.js";
@@ -30,7 +31,12 @@ import type { BucketTags } from "./bucket-tags.js";
 import type { FeedNumbers } from "./feed-numbers.js";
 import { LeavingReceipts } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
-import type { PartitionStats, StateSummary } from "./partition-stats.js";
+import {
+  isTombstone as countsAsTombstone,
+  type PartitionStats,
+  type StateOutline,
+  type StateSummary,
+} from "./partition-stats.js";
 import { hasSameFlags, recordOf, type Change, type Held, type Removal, type Replacement } from "./held.js";
 import type { Purges } from "./purges.js";
 import type { RecentStates } from "./recent-states.js";
@@ -42,6 +48,7 @@ import { treeDigest, markOf } from "./index-entry.js";
 export interface RecordWriterOptions {
   readonly primitives: Primitives;
   readonly storage: Storage;
+  readonly keyRoom?: KeyRoom | undefined;
   readonly states: States;
   readonly journal: Journal;
   readonly deleted: DeletedBuckets;
@@ -86,6 +93,7 @@ export class RecordWriter {
   readonly #damaged: DamagedKeys;
   readonly #leaving: LeavingReceipts;
   readonly #encoder: RecordEncoder;
+  readonly #systemPrefix: Uint8Array;
   readonly #tablePrefix: Uint8Array;
   /**
    * Called when a register's tombstone is stored that is still in the sorted index, where range queries and scans have
@@ -106,6 +114,7 @@ export class RecordWriter {
     this.#damaged = damaged;
     this.#leaving = new LeavingReceipts(options.journal, options.states, options.deleted);
     this.#encoder = new RecordEncoder(options.primitives);
+    this.#systemPrefix = idOf(options.primitives, SYSTEM_BUCKET, "", "plain");
     this.#tablePrefix = idOf(options.primitives, SYSTEM_BUCKET, TABLE_KEY_PREFIX, "consistent");
   }
 
@@ -114,6 +123,7 @@ export class RecordWriter {
     const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.outlineOfOne(body);
+    if (before === "absent" && !this.#admitsKey(key, summary)) return done("full");
     // The previous record `before` points into the store's memory, which the store's next operation may overwrite. So
     // everything must be read from it first.
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
@@ -145,6 +155,7 @@ export class RecordWriter {
     const { primitives, trees, states, stats } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.summary(key.id, body);
+    if (before === "absent" && !this.#admitsKey(key, summary)) return done("full");
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outline(bodyBefore);
     const isAlike = summary === ONE_VALUE && summaryBefore === ONE_VALUE;
@@ -173,6 +184,7 @@ export class RecordWriter {
     const before = recordOf(held);
     const { meta = [] } = change;
     assert(change.body.length > 0, "a record contains a state");
+    if (!isInIndex(held) && !this.#admitsKey(key, states.outline(change.body))) return done("full");
     const sameBody = before !== undefined && before.body === change.body;
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
@@ -249,9 +261,24 @@ export class RecordWriter {
     const kept = receipts.map(({ write }) => ({ ...write, reserve: undefined }));
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }, ...kept], entries, meta }, (error) => {
       for (const added of receipts) added.settle(error);
+      if (error === undefined && isInIndex(held)) this.#options.keyRoom?.release();
       this.#applied(key, error);
       done(error ?? "durable");
     });
+  }
+
+  /**
+   * Whether this node has the memory for a key of which it has no record (I2520). Every way in which a key reaches a
+   * node ends in this class, and the sender treats a refusal like that of a full disk. But nothing has been changed yet,
+   * so nothing is rolled back. A dot that this node has just created for the key cannot be created again either, because
+   * its lifetime would have been in the refused record (I5).
+   *
+   * A delete needs a tombstone on a replica that has missed the key. It may also need a new record in the system
+   * bucket, for its transaction or its table's stream. So those two kinds of record may use the reserve.
+   */
+  #admitsKey(key: KeyId, summary: StateOutline): boolean {
+    const { keyRoom } = this.#options;
+    return keyRoom === undefined || keyRoom.admit(countsAsTombstone(summary) || startsWith(key.id, this.#systemPrefix));
   }
 
   #apply(
@@ -321,6 +348,11 @@ export class RecordWriter {
     trees.doubt(key.partition);
     this.#options.onDamageReplaced(key);
   }
+}
+
+/** Whether the store's index has an entry for the key. A damaged record has one. */
+function isInIndex(held: Held): boolean {
+  return recordOf(held) !== undefined || (held.kind === "unknown" && held.damaged);
 }
 
 function enteredOf(record: Uint8Array, body: Uint8Array): EnteredRecord {

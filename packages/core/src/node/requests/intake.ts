@@ -3,7 +3,7 @@
  * node can't serve them, limits how many run at once (in-flight.ts), and delays them after a start or a pause until the
  * node has caught up with the other members.
  */
-import { fail, type Failure, type Outcome, ok, WAYS_OUT } from "../../base/failure.js";
+import { fail, type Failure, type Outcome, ok, WAYS_OUT, WAYS_TO_MEMORY } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
@@ -321,7 +321,7 @@ export class Intake {
     const { operation, via, key } = request;
     const about = { operation, door: via, partition: key.partition, code, why: detail };
     const id = this.#options.faults.report("request-failed", "a request failed", about);
-    const advice = code === "storage-full" ? `; ${WAYS_OUT}, then try again` : "";
+    const advice = code === "storage-full" ? `; ${waysToRoom(this.#options.faults)}, then try again` : "";
     return { ok: false, failure: { ...outcome.failure, detail: `${detail}${advice} (${id} in the log)` } };
   }
 
@@ -343,4 +343,11 @@ export class Intake {
 /** The timeout that the client or member gave, limited to the longest that a node allows. */
 export function bounded(timeoutMs: number): number {
   return Math.min(timeoutMs, limits.requestTimeoutMaxMs);
+}
+
+/** A replica does not say whether its disk or its memory is full, so this node knows that only of itself. */
+function waysToRoom(faults: Faults): string {
+  if (faults.isLasting("disk-full")) return WAYS_OUT;
+  if (faults.isLasting("memory-full")) return `this node's memory is full, so it takes no new keys: ${WAYS_TO_MEMORY}`;
+  return "`kvorum risk` says whose disk or memory is full: enlarge that, or delete keys, a bucket or a table";
 }

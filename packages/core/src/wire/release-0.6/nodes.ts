@@ -95,7 +95,8 @@ const forms: Forms<Message> = {
   indexed: formOf("indexed", joined(fields(indexedFields), emptyList)),
   "risk-said": {
     write(writer, said) {
-      risks.write(writer, said);
+      // That release would reject the whole message for a kind of fault that it does not know.
+      risks.write(writer, { ...said, faults: said.faults.filter(({ kind }) => kind !== "memory-full") });
       if (said.oldestTombstone !== undefined) sortKey.write(writer, said.oldestTombstone.sort);
       riskProgress.write(writer, said);
     },

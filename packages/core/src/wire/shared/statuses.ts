@@ -13,7 +13,7 @@ export type ReplicaStatus = (typeof replicaStatuses)[number];
 /**
  * The results of asking a replica to store a state.
  * - `durable`: the state is merged and fsynced.
- * - `full`: the disk is full.
+ * - `full`: the disk is full, or the key is new and the memory is full.
  * - `failed`: the store has failed.
  * - `refused`: this node does not own the key.
  */

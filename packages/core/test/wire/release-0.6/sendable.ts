@@ -13,6 +13,8 @@ function sendable(message: Message): Message {
   if (message.kind === "put") return sendablePut(message);
   if (message.kind === "client-watched") return { ...message, cursors: undefined };
   if (message.kind === "client-find" || message.kind === "client-range") return { ...message, isCount: undefined };
+  if (message.kind === "risk-said")
+    return { ...message, faults: message.faults.filter(({ kind }) => kind !== "memory-full") };
   if (message.kind === "hello") return { ...message, protocol: 4 };
   if (message.kind === "failed") return { ...message, failure: withoutReason(message.failure) };
   if (message.kind === "proposed" && "failure" in message.ending)

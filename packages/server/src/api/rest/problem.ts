@@ -31,7 +31,7 @@ export const problemKinds: Readonly<Record<ProblemName, ProblemKind>> = {
   "bad-context": { status: 400, title: "The causal context is malformed, was modified, or belongs to another key" },
   "too-large": { status: 413, title: "The request is too large" },
   overloaded: { status: 503, title: "The node is overloaded and is shedding load" },
-  "storage-full": { status: 507, title: "Too many replicas of the key are out of disk space" },
+  "storage-full": { status: 507, title: "Too many replicas of the key are out of disk space or memory" },
   "quorum-not-met": { status: 503, title: "Too few replicas responded in time" },
   "idempotency-mismatch": { status: 422, title: "The idempotency key belongs to another write" },
   exists: { status: 412, title: "The key already has a value, or the bucket exists" },

@@ -1,8 +1,10 @@
 /**
  * Measures the real memory of a node and its workers against its limit (decision 105, I1570). Near the limit it frees
- * what it can, and admits fewer and fewer large requests.
+ * what it can, and admits fewer and fewer large requests. If what remains is still too much, the memory is full, and the
+ * node refuses new keys (decision 116, I2520).
  */
 import { limits, type Clock, type Log, type MemoryGauge, type RealMemory } from "@kvorum/core";
+import { Fullness, type KeyAdmission } from "./key-admission.js";
 import type { OwnMemory } from "./resident.js";
 
 const MIB = 1024 * 1024;
@@ -12,7 +14,21 @@ const LIMIT_BYTES_MIN = 256 * MIB;
 /** The margin below the limit, in which the memory counts as near it. */
 const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
 /** How many margins are left when each step begins. */
-const LEFT = { collect: 1.3, near: 1, free: 0.7, refuse: 0.4, endWorkers: 0.15 } as const;
+const LEFT = { collect: 1.3, near: 1, free: 0.7, full: 0.55, refuse: 0.4, exhausted: 0.3, endWorkers: 0.15 } as const;
+/**
+ * A growing table of the index needs a larger block than the one that it frees. So a part of what the allocator has kept
+ * may be of no use for new keys. That part is assumed to be at most this share of the memory in use.
+ */
+const FRAGMENTS_SHARE = 1 / 4;
+/**
+ * A collection that only serves to tell whether the memory is full waits this long after the last one, and at least so
+ * many times as long as that one took.
+ */
+const JUDGE_AGAIN = { ms: 2_000, times: 30 } as const;
+/** While the memory stays full, it is judged again after this time. */
+const FULL_AGAIN_MS = 10_000;
+/** The time between two readings of the limit, which changes when a container is resized. */
+const LIMIT_AGAIN_MS = 5_000;
 /**
  * A worker cannot use what the node's allocator has kept. So this much counts for the workers even while none runs, as far as
  * the limit is above its minimum. A few requests leave the share `spare` of it unused.
@@ -38,13 +54,18 @@ const FREE_AGAIN_MS = 1_000;
 const SHOWN_MS = 60_000;
 
 export interface GaugeOptions {
-  readonly limitBytes: number;
+  /** Reads the limit as it is now. After the first call, an exception leaves the last limit in force. */
+  readonly limitBytes: () => number;
+  /** Undefined if the storage engine keeps no index of keys in memory, so that refusing keys would not help. */
+  readonly keys?: Pick<KeyAdmission, "fullness" | "update"> | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "after">;
   readonly log: Log;
   readonly ownMemory: () => OwnMemory;
   readonly workers: { residentBytes(): number; endIdle(): void; endAll(): void };
   readonly emptyCaches: () => void;
   readonly collectGarbage: (isThorough: boolean) => void;
+  /** A thorough collection that also runs where `collectGarbage` does nothing. */
+  readonly forceCollection: () => void;
 }
 
 interface Reading extends OwnMemory {
@@ -55,10 +76,12 @@ interface Reading extends OwnMemory {
 
 export class Gauge implements MemoryGauge {
   readonly #options: GaugeOptions;
-  readonly #limitBytes: number;
-  readonly #marginBytes: number;
-  readonly #workerBytes: number;
+  #availableBytes: number;
+  #limitReadAtMs: number;
   #now: Reading;
+  /** When a collection last decided whether the memory is full, how long it took, and how much was in use after it. */
+  #judged = { atMs: -Infinity, tookMs: 0, liveBytes: 0 };
+  #admittedAtMs = -Infinity;
   /** The lowest values since memory was last freed. */
   #lowest = { totalBytes: 0, bufferBytes: 0 };
   /** The size of the requests since the last reading. */
@@ -74,10 +97,46 @@ export class Gauge implements MemoryGauge {
 
   constructor(options: GaugeOptions) {
     this.#options = options;
-    this.#limitBytes = Math.max(options.limitBytes, LIMIT_BYTES_MIN);
-    this.#marginBytes = Math.min(this.#limitBytes * MARGIN.share, MARGIN.bytesMax);
-    this.#workerBytes = Math.min(WORKER.bytes, (this.#limitBytes - LIMIT_BYTES_MIN) * WORKER.shareAboveMin);
+    this.#availableBytes = options.limitBytes();
     this.#now = this.#read();
+    this.#limitReadAtMs = this.#now.atMs;
+  }
+
+  /** The limit as it was last read. */
+  get availableBytes(): number {
+    return this.#availableBytes;
+  }
+
+  get #limitBytes(): number {
+    return Math.max(this.#availableBytes, LIMIT_BYTES_MIN);
+  }
+
+  get #marginBytes(): number {
+    return Math.min(this.#limitBytes * MARGIN.share, MARGIN.bytesMax);
+  }
+
+  get #workerBytes(): number {
+    return Math.min(WORKER.bytes, (this.#limitBytes - LIMIT_BYTES_MIN) * WORKER.shareAboveMin);
+  }
+
+  /** The node's own memory without what its allocator has kept. It includes garbage. */
+  get #liveBytes(): number {
+    return this.#now.residentBytes - this.#now.reusableBytes;
+  }
+
+  /**
+   * How full the memory is by the last reading. New keys are refused before large requests are, so that a full node can
+   * still read and overwrite large values. But while large requests run, much of the memory is theirs and will soon be
+   * free again. New keys are then refused only from the same point as those requests.
+   */
+  get #fullness(): Fullness {
+    const { reusableBytes, atMs } = this.#now;
+    const leftBytes = this.#limitBytes - this.#liveBytes;
+    if (leftBytes < this.#marginBytes * LEFT.exhausted) return Fullness.exhausted;
+    const heldBackBytes = Math.max(this.#workerBytes, Math.min(reusableBytes, this.#liveBytes * FRAGMENTS_SHARE));
+    const isLenient = atMs - this.#admittedAtMs < BUSY_MS && this.#options.keys?.fullness === Fullness.room;
+    const isFull = leftBytes - heldBackBytes < this.#marginBytes * (isLenient ? LEFT.refuse : LEFT.full);
+    return isFull ? Fullness.full : Fullness.room;
   }
 
   /** Memory that the allocator has kept does not count here, or a node would seem short for ever after one flood. */
@@ -109,6 +168,7 @@ export class Gauge implements MemoryGauge {
     if (!this.#fits(costBytes) && nowMs - this.#freedAtMs >= FREE_AGAIN_MS) this.#free(true);
     if (!this.#fits(costBytes)) return this.#refuse(nowMs);
     if (this.#isBeyond(LEFT.near)) this.#reservedBytes += bytes * COST.times;
+    this.#admittedAtMs = nowMs;
     return true;
   }
 
@@ -147,7 +207,7 @@ export class Gauge implements MemoryGauge {
 
   #refuse(nowMs: number): false {
     if (nowMs - this.#refusedAtMs >= SHOWN_MS) {
-      const about = { usedBytes: this.#now.totalBytes, limitBytes: this.#options.limitBytes };
+      const about = { usedBytes: this.#now.totalBytes, limitBytes: this.#availableBytes };
       this.#options.log("warn", "this node is close to its memory limit, and refuses large requests", about);
     }
     this.#refusedAtMs = nowMs;
@@ -156,9 +216,27 @@ export class Gauge implements MemoryGauge {
   }
 
   #look(): void {
+    this.#readLimit();
     this.#measure();
-    const isWatchful = this.#isBusy && this.#isBeyond(LEFT.collect);
+    // On a nearly full node, even the garbage of small requests could use up the rest between two calm measurements.
+    const isWatchful =
+      (this.#isBusy && this.#isBeyond(LEFT.collect)) || this.#isBeyond(LEFT.free, -this.#now.reusableBytes);
     this.#cancel = this.#options.clock.after(isWatchful ? LOOK_MS.busy : LOOK_MS.calm, () => this.#look());
+  }
+
+  #readLimit(): void {
+    const { clock, limitBytes, log } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#limitReadAtMs < LIMIT_AGAIN_MS) return;
+    this.#limitReadAtMs = nowMs;
+    const beforeBytes = this.#availableBytes;
+    try {
+      this.#availableBytes = limitBytes();
+    } catch {
+      return;
+    }
+    if (this.#availableBytes !== beforeBytes)
+      log("info", "the memory limit has changed", { beforeBytes, limitBytes: this.#availableBytes });
   }
 
   /**
@@ -177,14 +255,41 @@ export class Gauge implements MemoryGauge {
       : growth >= GROWTH.before && this.#isBusy && this.#isBeyond(LEFT.collect);
     // Without new requests, V8 may keep garbage for long.
     const isStale = atMs - this.#freedAtMs >= SHOWN_MS && this.isNear;
-    if (isDue || isStale) this.#free(this.#isBeyond(LEFT.free));
+    if (this.#isJudgementDue) this.#judge();
+    else if (isDue || isStale) this.#free(this.#isBeyond(LEFT.free));
+    // Garbage can only make the memory seem fuller, so an improvement needs no collection to be believed.
+    const { keys } = this.#options;
+    if (keys !== undefined && this.#fullness < keys.fullness) keys.update(this.#fullness);
     const leftBytes = this.#limitBytes - this.#now.totalBytes;
     if (leftBytes < this.#marginBytes * LEFT.endWorkers) this.#options.workers.endAll();
   }
 
+  /**
+   * Whether to find out by a collection how full the memory really is. That is needed if it seems fuller than it was
+   * judged to be, and from time to time while it is full, because what deletes have freed is garbage at first.
+   */
+  get #isJudgementDue(): boolean {
+    const { keys } = this.#options;
+    if (keys === undefined || this.#fullness === Fullness.room) return false;
+    const { atMs, tookMs, liveBytes } = this.#judged;
+    const agoMs = this.#now.atMs - atMs;
+    const restMs = Math.max(JUDGE_AGAIN.ms, tookMs * JUDGE_AGAIN.times);
+    if (this.#fullness <= keys.fullness) return agoMs >= Math.max(restMs, FULL_AGAIN_MS);
+    return agoMs >= restMs || this.#liveBytes - liveBytes >= this.#marginBytes * GROWTH.near;
+  }
+
+  #judge(): void {
+    const { keys, forceCollection } = this.#options;
+    const fromMs = this.#now.atMs;
+    this.#free(true, forceCollection);
+    const { atMs } = this.#now;
+    this.#judged = { atMs, tookMs: atMs - fromMs, liveBytes: this.#liveBytes };
+    keys?.update(this.#fullness);
+  }
+
   /** With `isAll`, it also frees what takes time to rebuild: idle workers, caches, and the heap's empty pages. */
-  #free(isAll: boolean): void {
-    const { workers, emptyCaches, collectGarbage } = this.#options;
+  #free(isAll: boolean, collectGarbage = this.#options.collectGarbage): void {
+    const { workers, emptyCaches } = this.#options;
     if (isAll) {
       workers.endIdle();
       emptyCaches();

@@ -26,7 +26,7 @@ export interface Apis {
 }
 
 export async function serveApis(startup: Startup, adapters: Adapters, { node, access, catalog }: Core): Promise<Apis> {
-  const { config, shutdown, log, slowRequests, memory, availableBytes, certificates } = startup;
+  const { config, shutdown, log, slowRequests, memory, certificates } = startup;
   const { snapshots, usage, metrics, primitives, gauge, workers, tcp, linkTransport, server, webClients } = adapters;
   const { stats } = adapters.store;
   const { dynamodbProvided: provided = [] } = config;
@@ -42,7 +42,7 @@ export async function serveApis(startup: Startup, adapters: Adapters, { node, ac
     restored: (...asked) => new RestoredTable(served, ...asked),
   };
   const memoryNow = (): MemoryReport =>
-    memoryReport(memory, availableBytes, gauge.report(), [
+    memoryReport(memory, gauge.availableBytes, gauge.report(), [
       node.memoryUse(),
       server.memoryUse(),
       stats === undefined ? {} : memoryOfStore(stats()),

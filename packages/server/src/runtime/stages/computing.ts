@@ -1,9 +1,11 @@
 /** The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory with the node's. */
 import { systemClock } from "@kvorum/client/internal";
 import type { Primitives } from "@kvorum/core";
+import { availableMemory } from "../../config/memory.js";
 import { Gauge } from "../memory/gauge.js";
+import { KeyAdmission } from "../memory/key-admission.js";
 import { ownMemory } from "../memory/resident.js";
-import { collectGarbage } from "../tune-v8.js";
+import { collectGarbage, forceCollection } from "../tune-v8.js";
 import { workerProgram } from "../workers/program.js";
 import { createWorkers, type Workers } from "../workers/worker.js";
 import type { Data } from "./data.js";
@@ -12,12 +14,14 @@ import type { Startup } from "./prepare.js";
 export interface Computing {
   readonly workers: Workers;
   readonly gauge: Gauge;
+  /** Undefined with LMDB, whose keys take no memory. */
+  readonly keyRoom: KeyAdmission | undefined;
   /** The primitives for the core and the APIs. They pass large computations to the workers. */
   readonly primitives: Primitives;
 }
 
 export function startComputing(startup: Startup, { store }: Data): Computing {
-  const { shutdown, log, faults, memory, availableBytes, primitives: plainPrimitives } = startup;
+  const { config, shutdown, log, faults, memory, primitives: plainPrimitives } = startup;
   const onMistake = (op: string, error: unknown): void =>
     void faults.report("request-failed", "request failed", { op, why: error instanceof Error ? error.stack : error });
   const workers = createWorkers({
@@ -29,15 +33,18 @@ export function startComputing(startup: Startup, { store }: Data): Computing {
     gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
   });
   shutdown.resources.defer(() => workers.close());
+  const keyRoom = config.engine === "log" ? new KeyAdmission(faults, log) : undefined;
   const gauge: Gauge = new Gauge({
-    limitBytes: availableBytes,
+    limitBytes: () => availableMemory().bytes,
+    keys: keyRoom,
     clock: systemClock,
     log,
     workers,
     ownMemory,
     collectGarbage,
+    forceCollection,
     emptyCaches: () => store.releaseCache?.(),
   });
   shutdown.background.defer(gauge.watch());
-  return { workers, gauge, primitives: { ...plainPrimitives, onMistake, offload: workers.offload } };
+  return { workers, gauge, keyRoom, primitives: { ...plainPrimitives, onMistake, offload: workers.offload } };
 }

@@ -61,7 +61,7 @@ export async function startCore(startup: Startup, adapters: Adapters): Promise<C
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,
     replicas: config.replicas,
-    settings: settingsOf(config, memory.limits, adapters.diskBytes, gauge),
+    settings: settingsOf(config, memory.limits, adapters.diskBytes, gauge, adapters.keyRoom),
     access: {
       isWanted: config.auth,
       joinToken: config.joinToken,

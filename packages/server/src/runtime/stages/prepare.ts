@@ -19,8 +19,6 @@ export interface Startup {
   readonly slowRequests: SlowRequests;
   readonly faults: Faults;
   readonly memory: MemoryPlan;
-  /** The memory of the machine, or the limit of the container if that is lower. */
-  readonly availableBytes: number;
   readonly openStorage: OpenStorage;
   /** Undefined if the node runs without TLS. */
   readonly certificates: Certificates | undefined;
@@ -63,7 +61,6 @@ export async function prepare(config: RunConfig, plainLog: Log, shutdown: Shutdo
     slowRequests,
     faults: new Faults(log, systemClock, `${name}-${randomInt(2 ** 32).toString(36)}`),
     memory,
-    availableBytes: available.bytes,
     openStorage,
     certificates,
     primitives: { ...(await createPrimitives()), mergeText, schemas: schemaValidator },

@@ -117,7 +117,14 @@ export class FakeNode implements NodeApi {
   config: BucketConfig = { n: 3, r: "quorum", w: "quorum", conflicts: "siblings" };
   isReady = true;
   nodeStats: NodeStats = {
-    faults: { "request-failed": 0, "message-failed": 0, "disk-full": 3, "fact-skipped": 0, "majority-lost": 0 },
+    faults: {
+      "request-failed": 0,
+      "message-failed": 0,
+      "disk-full": 3,
+      "fact-skipped": 0,
+      "majority-lost": 0,
+      "memory-full": 0,
+    },
     members: { up: 2, suspect: 0, down: 1, joining: 0, leaving: 0 },
     settled: true,
     backgroundBytesPerSecond: 1_000,

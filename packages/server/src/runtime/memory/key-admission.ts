@@ -1,0 +1,62 @@
+/**
+ * Refuses new keys while the gauge finds the memory full, and reports that as a fault, like a full disk (decision 116,
+ * I2520 to I2523).
+ */
+import { WAYS_TO_MEMORY, type Faults, type KeyRoom, type Log } from "@kvorum/core";
+
+/** `full`: only the reserve is left, for deletes and for keys that replace removed ones. `exhausted`: not even that. */
+export const Fullness = { room: 0, full: 1, exhausted: 2 } as const;
+export type Fullness = (typeof Fullness)[keyof typeof Fullness];
+
+export class KeyAdmission implements KeyRoom {
+  #fullness: Fullness = Fullness.room;
+  /**
+   * How many more records were removed than added since the memory became full. A table of the index shrinks only when
+   * it is half empty, so the gauge does not see a few deletes. But each leaves a free slot, which a new key can take.
+   */
+  #freeSlots = 0;
+
+  constructor(
+    private readonly faults: Faults,
+    private readonly log: Log,
+  ) {}
+
+  get fullness(): Fullness {
+    return this.#fullness;
+  }
+
+  get #refusesKeys(): boolean {
+    return this.#fullness === Fullness.exhausted || (this.#fullness === Fullness.full && this.#freeSlots <= 0);
+  }
+
+  admit(isReserved: boolean): boolean {
+    if (this.#fullness === Fullness.room) return true;
+    if (isReserved ? this.#fullness === Fullness.exhausted : this.#refusesKeys) {
+      this.faults.count("memory-full");
+      return false;
+    }
+    this.#addFreeSlots(-1);
+    return true;
+  }
+
+  release(): void {
+    if (this.#fullness !== Fullness.room) this.#addFreeSlots(1);
+  }
+
+  /** Takes the gauge's verdict. */
+  update(fullness: Fullness): void {
+    const hadRoom = this.#fullness === Fullness.room;
+    const hasRoom = fullness === Fullness.room;
+    this.#fullness = fullness;
+    if (hasRoom) this.#freeSlots = 0;
+    if (hadRoom && !hasRoom)
+      this.faults.report("memory-full", `the memory is full: this member stores no new keys; ${WAYS_TO_MEMORY}`);
+    if (hasRoom && !hadRoom) this.log("info", "the memory has room for new keys again");
+    this.faults.lasts("memory-full", this.#refusesKeys);
+  }
+
+  #addFreeSlots(count: number): void {
+    this.#freeSlots += count;
+    this.faults.lasts("memory-full", this.#refusesKeys);
+  }
+}
