@@ -17,7 +17,7 @@ import type { Environment } from "../environment.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask, spend } from "../rpc/waits.js";
-import { repairInBatches, type RepairParts } from "./repair-batch.js";
+import { Refusals, repairInBatches, type RepairParts } from "./repair-batch.js";
 import { sharedWith, type SharedPartitionsOptions } from "./shared-partitions.js";
 
 /**
@@ -51,6 +51,7 @@ const FAREWELL = { kind: "branch", nodes: [] } as const;
 
 export class Exchange {
   readonly #parts: ExchangeParts;
+  readonly #refusals = new Refusals();
   #partitions: PartitionSet;
   /** True until the two sides' checksums over all shared partitions are known to differ. */
   isComparing = true;
@@ -134,12 +135,19 @@ export class Exchange {
         // A state that is read now may be sent much later. It counts as in flight until the exchange ends, so that no
         // tombstone that covers it is removed meanwhile (I50).
         epoch ??= epochs.enter();
-        const why = yield* repairInBatches(this.#parts, this.peer, (message) => this.#ask(message), differences);
+        const why = yield* repairInBatches(
+          this.#parts,
+          this.peer,
+          (message) => this.#ask(message),
+          differences,
+          this.#refusals,
+        );
         if (why !== undefined) return failed(why);
       }
     } finally {
       if (epoch !== undefined) epochs.leave(epoch);
     }
+    if (this.#refusals.why !== undefined) return failed(this.#refusals.why);
     if (descent.isIncomplete) return failed("a tree came into question on the way");
     return { outcome: this.differing > 0 ? "repaired" : "same" };
   }
@@ -153,7 +161,7 @@ export class Exchange {
     // The two nodes' checksums for this leaf of the Merkle tree differ, but the keys below it have the same digests.
     // Either a key was just being written, or this node's tree is wrong, so have the tree checked against the store.
     if (differences.length === 0) trees.checkNode(from, prefix);
-    found.push(...differences);
+    found.push(...differences.filter((each) => this.#refusals.isWorthRepairing(each)));
   }
 
   /**

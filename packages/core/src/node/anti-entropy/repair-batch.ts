@@ -24,6 +24,34 @@ export interface RepairParts {
 }
 
 /**
+ * The sides of one exchange that have refused a state. A member whose memory is full refuses only the keys that it
+ * lacks. It must still get the other repairs, above all the deletes that would free its memory (I2522). So after a
+ * side's first refusal, the exchange leaves out the keys that this side lacks, and ends only if it refuses again.
+ */
+export class Refusals {
+  #isRefusedHere = false;
+  #isRefusedThere = false;
+
+  /** Why the exchange is incomplete. Undefined if no state was refused. */
+  get why(): string | undefined {
+    if (this.#isRefusedHere) return "this store took not all that came";
+    return this.#isRefusedThere ? "the other side's store took not all that was sent" : undefined;
+  }
+
+  /** Notes which sides have refused states of a batch. Returns whether the exchange may go on. */
+  note(isRefusedHere: boolean, isRefusedThere: boolean): boolean {
+    const isRepeated = (isRefusedHere && this.#isRefusedHere) || (isRefusedThere && this.#isRefusedThere);
+    this.#isRefusedHere ||= isRefusedHere;
+    this.#isRefusedThere ||= isRefusedThere;
+    return !isRepeated;
+  }
+
+  isWorthRepairing({ mine, theirs }: Difference): boolean {
+    return !(this.#isRefusedHere && mine === NO_DIGEST) && !(this.#isRefusedThere && theirs === NO_DIGEST);
+  }
+}
+
+/**
  * Repairs the keys that differ between this node and `peer`. `ask` sends a request to that peer. Returns the reason why
  * the repair has ended early, or undefined if all batches are done.
  */
@@ -32,12 +60,13 @@ export function* repairInBatches(
   peer: string,
   ask: (message: Message) => Task<Message | NoReply>,
   differences: readonly Difference[],
+  refusals: Refusals,
 ): Task<string | undefined> {
   const hashesOf = (states: readonly NamedState[]): Set<bigint> =>
     new Set(states.map(({ id }) => placements.keyOf(id).hash));
   const left = [...differences];
   while (left.length > 0) {
-    const batch = left.splice(0, limits.repairKeysAtOnce);
+    const batch = left.splice(0, limits.repairKeysAtOnce).filter((each) => refusals.isWorthRepairing(each));
     const held = batch.filter(({ mine }) => mine !== NO_DIGEST);
     const { states } = yield* store.statesAt(held.map(({ hash }) => hash));
     const sent = hashesOf(states);
@@ -57,8 +86,8 @@ export function* repairInBatches(
 
     const outcomes = yield* store.merge(peer, reply.states);
     for (const { changed } of outcomes) if (changed) onRepaired();
-    if (outcomes.some(({ status }) => status !== "durable")) return "this store took not all that came";
-    if (reply.kept < states.length) return "the other side's store took not all that was sent";
+    const isRefusedHere = outcomes.some(({ status }) => status !== "durable");
+    if (!refusals.note(isRefusedHere, reply.kept < states.length)) return refusals.why;
     // If the reply had no room for all states that this node has asked for, the remaining keys are queued for a later
     // batch. That batch uses the other side's digest (`theirs`) only to see whether that side has the key, and so can
     // be asked for it. So the placeholder 1n serves as well as the real digest.

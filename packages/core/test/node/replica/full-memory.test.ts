@@ -6,7 +6,7 @@ import type { PutDone } from "../../../src/wire/messages.js";
 import { TestCluster } from "../cluster.js";
 import { ConsistentBucket } from "../consensus/consistent-bucket.js";
 
-const QUICK = { antiEntropyIntervalMs: 1_000, handoffIntervalMs: 500, reapIntervalMs: 500 };
+const QUICK = { antiEntropyIntervalMs: 1_000, handoffIntervalMs: 500, reapIntervalMs: 500, messageLifeMs: 500 };
 const NAMES = ["n1", "n2", "n3"];
 const KEYS = Array.from({ length: 20 }, (_, at) => `k${at}`);
 
