@@ -12,6 +12,7 @@ export * from "./base/document-size.js";
 export * from "./base/duration.js";
 export * from "./base/entity-tag.js";
 export * from "./base/failure.js";
+export * from "./base/kept-merges.js";
 export * from "./base/hlc.js";
 export * from "./base/key-id.js";
 export * from "./base/limits.js";

@@ -37,6 +37,7 @@ export { recordChanges } from "./merging/write/recording.js";
 export { RuleCheck } from "./merging/write/rule-check.js";
 export * from "./merging/values/paths.js";
 export { inSameOrder, partsOf } from "./merging/values/shapes.js";
+export { MERGED_VALUE } from "./merging/write/value-check.js";
 export * from "./merging/write/versions-function.js";
 export * from "./merging/read/parties.js";
 export * from "./merging/read/waiting.js";

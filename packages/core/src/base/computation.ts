@@ -2,7 +2,7 @@
 import { InvariantError } from "./assert.js";
 import { fail, type Failure, type Outcome } from "./failure.js";
 import { limits } from "./limits.js";
-import type { Computation, Primitives } from "./primitives.js";
+import type { Computation, MergeInput, Primitives } from "./primitives.js";
 
 /** The failure of a computation that was cancelled, or that did not fit into the queue for the worker processes. */
 export const NOT_COMPUTED = fail(
@@ -44,10 +44,22 @@ export function computedHere<Input, Result>(
   input: Input,
 ): Outcome<Result> {
   try {
-    return computation.run(input, primitives);
+    const { keptMerges } = primitives;
+    if (keptMerges?.covers(computation) !== true) return computation.run(input, primitives);
+    return keptMerges.merged(computation.name, input as Input & MergeInput, () => computation.run(input, primitives));
   } catch (error) {
     return { ok: false, failure: failureOfThrown(primitives, computation.name, error) };
   }
+}
+
+/** Runs a merge on this thread, unless its result is kept. See `MergeCache.merged`. */
+export function mergedOnce<Input extends MergeInput, Result>(
+  { keptMerges }: Pick<Primitives, "keptMerges">,
+  name: string,
+  input: Input,
+  merge: (input: Input) => Result,
+): Result {
+  return keptMerges === undefined ? merge(input) : keptMerges.merged(name, input, merge);
 }
 
 /**

@@ -111,7 +111,9 @@ const TABLE = {
   /** The heap of a worker process for large patches and merges. */
   workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
   /** Memory for the values of large patches and merges that wait for a free worker process. */
-  workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
+  workerQueueBytesMax: { share: "workers", at: [0.5, 2, 8, 80, 80], least: 64 },
+  /** The results of costly merges, which the readers of a state share. */
+  keptMergesBytesMax: { share: "workers", at: [0.5, 2, 8, 16, 16], least: 4 },
 } as const satisfies Record<string, Row>;
 
 /** The size of each of a node's caches and buffers, in bytes. */

@@ -33,6 +33,8 @@ export interface Primitives {
    * all computations run synchronously.
    */
   readonly offload?: Offload | undefined;
+  /** Without it, each reader of a state merges that state itself. */
+  readonly keptMerges?: MergeCache | undefined;
   /** Without it, no bucket can get a schema. */
   readonly schemas?: SchemaValidator | undefined;
   /**
@@ -54,6 +56,22 @@ export interface Computation<Input, Result> {
    */
   weightOf(input: Input): number;
   run(input: Input, primitives: Primitives): Outcome<Result>;
+}
+
+/** All that a merge depends on, as plain data: the versions, and further fields such as the rules. */
+export interface MergeInput {
+  readonly versions: readonly { readonly value: Uint8Array }[];
+}
+
+/** The results of earlier merges (kept-merges.ts). */
+export interface MergeCache {
+  /** Whether the results of this computation are kept. */
+  covers(computation: Computation<never, unknown>): boolean;
+  /**
+   * Calls `merge`, or returns a copy of what it has returned for an equal name and input. `merge` must depend on nothing
+   * but its input, and return plain data.
+   */
+  merged<Input extends MergeInput, Result>(name: string, input: Input, merge: (input: Input) => Result): Result;
 }
 
 /**

@@ -2,6 +2,7 @@
 import { lastExpiry } from "@kvorum/core/checks";
 import {
   compareAge,
+  KeptMerges,
   printJson,
   showDocument,
   siteField,
@@ -24,6 +25,10 @@ import type { ReadResult } from "../../base/results/read-result.js";
 import type { Held } from "../../calls/updating/target.js";
 import { asBase } from "./bases.js";
 import type { Document } from "../../options/documents.js";
+
+const KEPT_BYTES_MAX = 8 * 1024 * 1024;
+/** For all clients of the process. It holds documents as they are before a codec or a schema has seen them. */
+const keptMerges = /* @__PURE__ */ new KeptMerges(MERGING, KEPT_BYTES_MAX);
 
 /** A document whose versions are merged, but whose value is still bytes that the codec has not decoded. */
 export interface View extends Held {
@@ -61,7 +66,8 @@ export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<Vie
 }
 
 export function shownBy({ versions, deletes, merging }: ReadResult): ShownDocument | undefined {
-  return showDocument([...versions, ...deletes], merging.merge ?? NO_RULES, MERGING);
+  const input = { versions: [...versions, ...deletes], rules: merging.merge ?? NO_RULES };
+  return keptMerges.merged("document", input, () => showDocument(input.versions, input.rules, MERGING));
 }
 
 /**

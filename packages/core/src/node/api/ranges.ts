@@ -1,7 +1,7 @@
 /** Reading many items at once: a range of one key's items, a scan of a bucket, and a query of an index. */
 import type { Outcome } from "../../base/failure.js";
 import type { QuorumArg } from "../../base/quorum-arg.js";
-import type { Hashing } from "../../merging/types.js";
+import type { Primitives } from "../../base/primitives.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { Got } from "../../wire/messages.js";
 import type { RequestOptions } from "./request.js";
@@ -258,7 +258,7 @@ export interface IndexDefinition {
    *
    * All indexes of a bucket have the same `mergedOf`. It must be pure, and must not throw.
    */
-  mergedOf?(hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined;
+  mergedOf?(primitives: Primitives, versions: readonly Sibling[]): IndexedValue | undefined;
 }
 
 export function peerIdOf({ id, peerId }: IndexDefinition): string {

@@ -3,6 +3,7 @@
  * document to its index keys (decision 86).
  */
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
+import { mergedOnce } from "../../base/computation.js";
 import type { Primitives } from "../../base/primitives.js";
 import { showDocument } from "../../merging/read/document.js";
 import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "../../merging/values/json.js";
@@ -55,8 +56,11 @@ export function documentIndexes(
   const mergedOf = (_: unknown, versions: readonly Sibling[]): IndexedValue | undefined => {
     try {
       if (!hasRule && !fields.includes(EACH) && agreeOn(fields, versions, primitives.text)) return undefined;
-      const shown = showDocument(withReleases(versions, release02), rules, primitives);
-      return shown && { value: shown.bytes, contentType: shown.contentType };
+      const input = { versions: withReleases(versions, release02), rules };
+      return mergedOnce(primitives, "merge for an index", input, () => {
+        const shown = showDocument(input.versions, rules, primitives);
+        return shown && { value: shown.bytes, contentType: shown.contentType };
+      });
     } catch (error) {
       // This runs during a write, to find the index keys of the siblings' merged value. A bug in the merge must not
       // make that write fail. Without a merged value, the key is indexed only under the values of its individual

@@ -2,7 +2,7 @@
  * Decides which values of a key with siblings are indexed. A member has index entries for every value under which a
  * query could return the item (I416).
  */
-import type { Hashing } from "../../merging/types.js";
+import type { Primitives } from "../../base/primitives.js";
 import { valued, versionsOf, type KeyState } from "../../versions/key-state.js";
 import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 
@@ -12,11 +12,11 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * it, and thereby repairs the owners.
  */
 export function indexedValues(
-  hashing: Hashing,
+  primitives: Primitives,
   state: KeyState,
   definition: IndexDefinition | undefined,
 ): readonly IndexedValue[] {
-  const merged = mergedValue(hashing, state, definition);
+  const merged = mergedValue(primitives, state, definition);
   return merged === undefined ? valued(state) : [...valued(state), merged];
 }
 
@@ -25,11 +25,15 @@ export function indexedValues(
  * merged, only the merged value counts, because that is what readers get (I1001). Otherwise each sibling's value
  * counts.
  */
-export function shownValues(hashing: Hashing, state: KeyState, definition: IndexDefinition): readonly IndexedValue[] {
-  const merged = mergedValue(hashing, state, definition);
+export function shownValues(
+  primitives: Primitives,
+  state: KeyState,
+  definition: IndexDefinition,
+): readonly IndexedValue[] {
+  const merged = mergedValue(primitives, state, definition);
   return merged === undefined ? valued(state) : [merged];
 }
 
-function mergedValue(hashing: Hashing, state: KeyState, definition?: IndexDefinition): IndexedValue | undefined {
-  return valued(state).length > 1 ? definition?.mergedOf?.(hashing, versionsOf(state)) : undefined;
+function mergedValue(primitives: Primitives, state: KeyState, definition?: IndexDefinition): IndexedValue | undefined {
+  return valued(state).length > 1 ? definition?.mergedOf?.(primitives, versionsOf(state)) : undefined;
 }

@@ -46,7 +46,7 @@ export async function serveApis(startup: Startup, adapters: Adapters, { node, ac
       node.memoryUse(),
       server.memoryUse(),
       stats === undefined ? {} : memoryOfStore(stats()),
-      { connections: tcp.memoryBytes, workers: workers.memoryBytes() },
+      { connections: tcp.memoryBytes, workers: workers.memoryBytes() + adapters.keptMerges.bytes },
     ]);
   addMemoryMetrics(metrics.registry, memoryNow);
   const rest = createRestApi(server.context, {

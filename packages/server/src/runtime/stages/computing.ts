@@ -1,18 +1,21 @@
 /** The stage that creates the worker processes for large merges and patches, and the gauge that measures their memory with the node's. */
 import { systemClock } from "@kvorum/client/internal";
-import type { Primitives } from "@kvorum/core";
+import { KeptMerges, type Primitives } from "@kvorum/core";
 import { availableMemory } from "../../config/memory.js";
 import { Gauge } from "../memory/gauge.js";
 import { KeyAdmission } from "../memory/key-admission.js";
 import { ownMemory } from "../memory/resident.js";
 import { collectGarbage, forceCollection } from "../tune-v8.js";
+import { readComputations } from "../workers/computations.js";
 import { workerProgram } from "../workers/program.js";
+import { sharingMerges } from "../workers/shared-merges.js";
 import { createWorkers, type Workers } from "../workers/worker.js";
 import type { Data } from "./data.js";
 import type { Startup } from "./prepare.js";
 
 export interface Computing {
   readonly workers: Workers;
+  readonly keptMerges: KeptMerges;
   readonly gauge: Gauge;
   /** Undefined with LMDB, whose keys take no memory. */
   readonly keyRoom: KeyAdmission | undefined;
@@ -33,6 +36,7 @@ export function startComputing(startup: Startup, { store }: Data): Computing {
     gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
   });
   shutdown.resources.defer(() => workers.close());
+  const keptMerges = new KeptMerges(plainPrimitives, memory.limits.keptMergesBytesMax, readComputations);
   const keyRoom = config.engine === "log" ? new KeyAdmission(faults, log) : undefined;
   const gauge: Gauge = new Gauge({
     limitBytes: () => availableMemory().bytes,
@@ -43,8 +47,12 @@ export function startComputing(startup: Startup, { store }: Data): Computing {
     ownMemory,
     collectGarbage,
     forceCollection,
-    emptyCaches: () => store.releaseCache?.(),
+    emptyCaches: () => {
+      store.releaseCache?.();
+      keptMerges.clear();
+    },
   });
   shutdown.background.defer(gauge.watch());
-  return { workers, gauge, keyRoom, primitives: { ...plainPrimitives, onMistake, offload: workers.offload } };
+  const offload = sharingMerges(workers.offload, keptMerges);
+  return { workers, keptMerges, gauge, keyRoom, primitives: { ...plainPrimitives, onMistake, keptMerges, offload } };
 }

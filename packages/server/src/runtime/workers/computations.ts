@@ -1,10 +1,17 @@
 /** All that a worker process can compute. */
-import { patchComputations, WRITE_SIBLINGS, type Computation } from "@kvorum/core";
+import {
+  MERGED_VALUE,
+  PARTIES,
+  patchComputations,
+  WAITING_SINCE,
+  WRITE_SIBLINGS,
+  type Computation,
+} from "@kvorum/core";
 import { MERGE_READ } from "../../api/rest/keys/merge-document.js";
 import { SHOW_ITEM } from "../../dynamodb/model/items/computations.js";
 import { MERGE_ITEM, STORE_MERGE } from "../../dynamodb/model/items/merge-function.js";
 import { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
-import { inboxComputations } from "../../conflicts/computations.js";
+import { inboxComputations, QUESTIONS, RACED_EDITS, READING, VIEW } from "../../conflicts/computations.js";
 import { rememberingRepeats } from "./repeats.js";
 
 /** A key takes no other write while one of these runs for it. */
@@ -14,6 +21,19 @@ export const writeComputations: readonly Computation<unknown, unknown>[] = [
   STORE_MERGE,
   APPLY_WRITE,
   WRITE_SIBLINGS,
+];
+
+/** These only show a state, so the node keeps their results for its next reader (decision 117). */
+export const readComputations: readonly Computation<never, unknown>[] = [
+  MERGE_READ,
+  SHOW_ITEM,
+  MERGED_VALUE,
+  VIEW,
+  QUESTIONS,
+  RACED_EDITS,
+  READING,
+  WAITING_SINCE,
+  PARTIES,
 ];
 
 export const computations: readonly Computation<unknown, unknown>[] = [

@@ -1,5 +1,5 @@
 /** A table's indexes as the node needs them: for each, the function from a stored item to its place in the index. */
-import type { Hashing, IndexDefinition, IndexedValue, Sibling } from "@kvorum/core";
+import { mergedOnce, type IndexDefinition, type IndexedValue, type Primitives, type Sibling } from "@kvorum/core";
 import { remembered } from "../remembered.js";
 import { isGlobal, type Index, type Table } from "../table.js";
 import { equalValues } from "../values/compare.js";
@@ -48,8 +48,9 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
     return last.item;
   };
   const changing = names.filter((name) => !namesOfKeys([table]).includes(name));
-  const mergedOf = (hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined => {
-    const value = mayMove(versions, changing) ? merged(hashing, versions).bytes : undefined;
+  const mergedOf = (primitives: Primitives, versions: readonly Sibling[]): IndexedValue | undefined => {
+    if (!mayMove(versions, changing)) return undefined;
+    const value = mergedOnce(primitives, "item for an index", { versions }, () => merged(primitives, versions).bytes);
     return value && { value, contentType: ITEM_TYPE };
   };
   const own = indexes.map((index): IndexDefinition => ({

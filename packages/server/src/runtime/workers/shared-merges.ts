@@ -1,0 +1,68 @@
+/** Lets the readers of one state share a merge in a worker process: one that is kept, or one that still runs (I2525). */
+import { setImmediate } from "node:timers";
+import {
+  KeptMerge,
+  NOT_COMPUTED,
+  type Computation,
+  type KeptMerges,
+  type MergeInput,
+  type Offload,
+  type Outcome,
+} from "@kvorum/core";
+
+interface Reader {
+  readonly input: MergeInput;
+  readonly done: (outcome: Outcome<unknown>) => void;
+}
+
+interface Running {
+  readonly readers: Set<Reader>;
+  readonly cancel: () => void;
+}
+
+export function sharingMerges(offload: Offload, kept: KeptMerges): Offload {
+  const running = new Map<string, Running>();
+
+  function start(digest: string, computation: Computation<unknown, unknown>, input: MergeInput): Running {
+    const readers = new Set<Reader>();
+    const cancel = offload(computation, input, (outcome) => {
+      // If all readers have given up, another merge may run under this digest by now.
+      if (running.get(digest) === merge) running.delete(digest);
+      const result = new KeptMerge(outcome, input);
+      // A worker's failure may be due to its load, so the next reader tries again.
+      if (outcome.ok) kept.keep(digest, result);
+      for (const reader of readers) answer(reader, result);
+      readers.clear();
+    });
+    const merge = { readers, cancel };
+    running.set(digest, merge);
+    return merge;
+  }
+
+  function join(digest: string, merge: Running, reader: Reader): () => void {
+    merge.readers.add(reader);
+    return () => {
+      if (!merge.readers.delete(reader)) return;
+      setImmediate(reader.done, { ok: false, failure: NOT_COMPUTED });
+      if (merge.readers.size > 0) return;
+      running.delete(digest);
+      merge.cancel();
+    };
+  }
+
+  return (computation, input, done) => {
+    const digest = kept.covers(computation) ? kept.digestOf(computation.name, input as MergeInput) : undefined;
+    if (digest === undefined) return offload(computation, input, done);
+    const reader = { input, done } as Reader;
+    const known = kept.find(digest);
+    if (known === undefined)
+      return join(digest, running.get(digest) ?? start(digest, computation, reader.input), reader);
+    answer(reader, known);
+    return () => {};
+  };
+}
+
+/** The copy is made only when the reader's turn comes, so that those for many readers are not all in memory at once. */
+function answer({ input, done }: Reader, result: KeptMerge): void {
+  setImmediate(() => done(result.copyFor(input) as Outcome<unknown>));
+}
