@@ -105,7 +105,7 @@ export const conflictOperations: readonly OperationDescription[] = [
     id: "resolveConflict",
     summary: "Resolve a conflict: replace the versions that were shown with one value; later writes are kept",
     takes: "ResolveOrder",
-    gives: json("Resolved", "The version was restored"),
+    gives: json("Resolved", "The conflict was resolved"),
     refusals: ["siblings"],
   }),
   order("post", `${KEY}/undo`, {

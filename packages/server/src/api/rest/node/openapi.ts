@@ -45,7 +45,7 @@ export const nodeOperations: readonly OperationDescription[] = [
     "/health/ready",
     "isReady",
     "Readiness check: whether the node accepts requests",
-    json("Health", "The process is running"),
+    json("Health", "The node accepts requests"),
     "not-ready",
   ),
   {
