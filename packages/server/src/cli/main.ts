@@ -17,12 +17,14 @@ const services: Services = {
   untilServing: async (...asked) => (await import("./processes/dev-serving.js")).untilServing(...asked),
   runNode: async (config, log) => {
     const node = await (await import("../runtime/run-node.js")).runNode(config, log);
-    // After the start: with other flags, Node.js compiles the modules of its own that it loads from then on.
+    // V8 is tuned only after the start. Once its flags have changed, Node.js must compile each built-in module that it
+    // loads from then on.
     (await import("../runtime/tune-v8.js")).tuneV8(node.memoryBytes);
     return node;
   },
   runBench: async (options, output) => {
-    // The client would warn of updates that overwrite what was read. This workload does so on purpose.
+    // Silence the client's warning about updates that overwrite what they have read. The benchmark does that on
+    // purpose.
     process.removeAllListeners("warning");
     return (await import("./bench/run-bench.js")).runBench(options, output);
   },
@@ -31,13 +33,14 @@ const services: Services = {
 /** Runs the command, then ends the process explicitly: an open connection or timer would keep it running. */
 export async function main(argv: readonly string[]): Promise<void> {
   const title = titleWithoutSecrets([process.argv0, ...process.execArgv, ...argv.slice(1)]);
-  // The title replaces the arguments in the process's memory, so their bytes are read first.
+  // Setting the title overwrites the arguments in the process's memory, so their raw bytes are read first.
   const bytes = title === undefined ? undefined : argumentBytes();
   if (title !== undefined) process.title = title;
   const io = Object.assign(processIo(), { argumentBytes: title === undefined ? argumentBytes : () => bytes });
   io.stdout.on("error", ({ code, message }: NodeJS.ErrnoException) => {
     if (io.outlivesReader === true) return;
-    // The program that reads our output may have ended, as `head` does after some lines. That needs no message.
+    // EPIPE means that the program reading our output has ended, as `head` does after some lines. That needs no
+    // message.
     if (code !== "EPIPE")
       io.stderr.write(
         `kvorum: the output is incomplete, because the destination of stdout can't be written (${message})\n`,
@@ -51,7 +54,8 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 /**
- * Runs one command and returns its exit code. Errors of users, clusters and disks never throw: they are printed here.
+ * Runs one command and returns its exit code. It does not throw for an error of the user, the cluster or a disk, but
+ * prints it.
  */
 export async function run(args: readonly string[], io: Io, provided: Services = services): Promise<ExitCode> {
   const cli = new Cli(io, provided);
@@ -62,7 +66,8 @@ export async function run(args: readonly string[], io: Io, provided: Services = 
     return cli.exit;
   } catch (error) {
     const { exit, line, problem } = endOf(error, program, args);
-    // The line begins with the name of the command, not with something to type.
+    // Keep the prefix, such as `kvorum get: `, away from `asTyped`. It names the failed command, and is not something
+    // to type.
     const [, prefix = "", text = ""] = /^(kvorum[ \w-]*: )?(.*)$/s.exec(line) ?? [];
     if (line !== "") cli.say(prefix + asTyped(printableLines(text), cli.invocation));
     if (problem !== undefined && wantsJson(args)) await write(io.stdout, `${JSON.stringify(problem)}\n`);
@@ -92,7 +97,10 @@ function endOf(error: unknown, program: Command, args: readonly string[]): End {
   return { exit, line: `${prefix}: ${detail}`, problem: { type, title, detail } };
 }
 
-/** Compares the names of errors. `instanceof` would fail, because the bundled node has its own copies of their classes. */
+/**
+ * Chooses the exit code for an error that is not a `CliError`. It compares the errors' names, because `instanceof`
+ * would fail: the bundled node has its own copies of their classes.
+ */
 function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: string; readonly title: string } {
   const { name, cause } = error instanceof Error ? error : new Error();
   if (name === "ConfigError" && !isLateAddress(cause)) {
@@ -104,7 +112,10 @@ function foreignEnd(error: unknown): { readonly exit: ExitCode; readonly type: s
   return { exit: exitCodes.failed, type: "urn:kvorum:failed", title: "Failed" };
 }
 
-/** At boot, an address or its name may come after the node. systemd starts a node again that failed, but not one with wrong settings. */
+/**
+ * Whether an address could not be bound or resolved, which at boot may only mean that the network is not up yet. That
+ * must exit as a failure, which systemd restarts, and not as a wrong configuration, which it does not.
+ */
 function isLateAddress(cause: unknown): boolean {
   return cause instanceof Error && "code" in cause && /^(EADDRNOTAVAIL|ENOTFOUND|EAI_AGAIN)$/.test(String(cause.code));
 }

@@ -1,4 +1,4 @@
-/** The addresses of a node: binding those at which it listens, and choosing those that it tells others. */
+/** The addresses of a node: binds those at which it listens, and chooses those that it advertises. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { hostname } from "node:os";
@@ -27,9 +27,9 @@ export async function bound(
 }
 
 /**
- * Refuses an HTTP address that is in use, before the node starts. The HTTP server itself starts later, when a new node
- * has already founded or joined a cluster: if it failed then, the data folder would no longer be empty at the next
- * attempt.
+ * Refuses an HTTP address that is in use, before the node starts. The HTTP server itself is bound later, when a new
+ * node has already bootstrapped or joined a cluster. If it failed only then, the data directory would no longer be
+ * empty at the next attempt.
  */
 export async function refuseTaken(address: Address | undefined, setting: string): Promise<void> {
   if (address === undefined) return;
@@ -43,8 +43,8 @@ export async function refuseTaken(address: Address | undefined, setting: string)
 }
 
 /**
- * The address to tell others, if the node listens on all addresses of its machine: the loopback address, which works
- * for nodes on the same machine.
+ * The address to advertise for a bound address. A wildcard address becomes the loopback address, which works for nodes
+ * on the same machine.
  */
 export function reachable(address: Address): Address {
   return isWildcard(address) ? { host: "127.0.0.1", port: address.port } : address;
@@ -54,7 +54,10 @@ export function addressText(address: Address | undefined): string {
   return address === undefined ? "" : formatAddress(address);
 }
 
-/** The host names that HTTP clients may use for this node. Requests to others are refused (I120). */
+/**
+ * The host names that HTTP clients may use for this node. Requests for other names are refused, because a web page
+ * could have pointed its own name at this node (I120).
+ */
 export function hostsOf({ http, dynamodb, listen, advertise, httpAdvertise, httpHosts }: RunConfig): readonly string[] {
   const hosts = [http, dynamodb, listen, advertise, httpAdvertise].flatMap((address) => address?.host ?? []);
   return [...hosts, hostname(), ...httpHosts];

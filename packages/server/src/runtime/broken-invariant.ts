@@ -9,7 +9,9 @@ import { version } from "../base/version.js";
 const EXIT_CODE = 1;
 const STDERR = 2;
 
-/** The returned function ends the watch, for a program that has closed its node. */
+/**
+ * Makes a failed assertion end the process. The returned function undoes that, for a program that has closed its node.
+ */
 export function endProcessOnBrokenInvariant(): () => void {
   return onBrokenInvariant((error) => {
     tell(reportOf(error));

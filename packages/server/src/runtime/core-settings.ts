@@ -3,10 +3,13 @@ import { limits, linkLimits, Starter, type KeyRoom, type MemoryGauge, type Memor
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
-/** The log needs as much again until it is compacted, and the values need the rest. */
+/**
+ * The share of the disk that the journal of deduplication records may take. The log needs as much again for them until
+ * it is compacted, and the values need the rest.
+ */
 const JOURNAL_SHARE_OF_DISK = 1 / 4;
 
-/** `diskBytes`: the size of the data folder's file system, if it tells one. */
+/** Builds the core's settings. `diskBytes` is the size of the data directory's file system, if that is known. */
 export function settingsOf(
   config: RunConfig,
   memory: MemoryLimits,

@@ -24,14 +24,16 @@ export interface FirstTokensOptions {
   readonly folder: string;
   /** This member's name. */
   readonly name: string;
-  /** The token with which the other nodes of a new cluster join; undefined if this node did not found one. */
+  /**
+   * The token with which the other nodes of a new cluster join. Undefined if this node did not bootstrap the cluster.
+   */
   readonly joinToken: string | undefined;
-  /** Create an administrator's token even if there is one. */
+  /** Create an administrator's token even if the cluster has one, because the operator has lost it. */
   readonly isLost: boolean;
   readonly log: Log;
 }
 
-/** Nodes that are started together have this time to join with their common token. */
+/** How long the common join token of a new cluster is valid. */
 const FOUNDING_MS = 3_600_000;
 const NAME_CHARS_MAX = 64;
 
@@ -46,7 +48,8 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
   if (access.hasAdministrator && !isLost) return;
   const text = tokenText(randomBytes(TOKEN_BYTES));
   const id = tokenIdOf(text) as string;
-  // The file comes first: a token that is in no file would be of no use, and would keep the next start from making another.
+  // The file is written before the token is stored. After a crash in between, a stored token that is in no file would
+  // be useless, and would keep the next start from creating another.
   await writeSecret(folder, ADMIN_TOKEN_FILE, text);
   const tokenName = `admin-${name}-${id.slice(0, 4)}`.slice(-NAME_CHARS_MAX);
   await add(options, text, { kind: "access", name: tokenName, rights, buckets: [], expiresAtMs: 0 });
@@ -57,7 +60,8 @@ export async function requireTokens(options: FirstTokensOptions): Promise<void> 
 export function revokeRestored(access: Access, folder: string, log: Log): Promise<boolean> {
   return followRevocation(folder, async ({ createdBeforeMs, kept: ids }) => {
     const tokens = access.tokens().filter(({ id, createdAtMs }) => createdAtMs <= createdBeforeMs && !ids.includes(id));
-    // Gossip may bring another node's revocation of the same token meanwhile.
+    // `not-found` counts as success, because gossip may have brought another node's revocation of the same token
+    // meanwhile.
     for (const { id } of tokens)
       await kept((done) => access.revokeOwn(id, (outcome) => done(outcome.ok || outcome.failure.code === "not-found")));
     if (tokens.length > 0)

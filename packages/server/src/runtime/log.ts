@@ -24,7 +24,10 @@ export function createLog({ format, level: least, node, write }: LogOptions): Lo
   };
 }
 
-/** JSON has no bigints, and an error has no fields of its own. */
+/**
+ * `JSON.stringify` with two additions: a bigint, which it would refuse, becomes a string, and an error, which it would
+ * print as `{}`, becomes its stack.
+ */
 function json(value: unknown): string {
   return JSON.stringify(value, (_name, each: unknown) => {
     if (typeof each === "bigint") return each.toString();

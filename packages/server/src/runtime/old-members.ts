@@ -1,6 +1,7 @@
 /**
- * Refuses a start beside running members of too old a release (I931). It only reads the data directory, so the old release
- * can be started on it again. A member that does not respond counts as stopped: if it returns, its greeting is refused.
+ * Refuses to start a node while members of an incompatible old release are running (I931). The check only reads the
+ * data directory, so the old release can be started on it again. A member that does not respond counts as stopped: if
+ * it returns, its greeting is refused.
  */
 import type { SecureContext } from "node:tls";
 import { dial } from "@kvorum/client/internal";
@@ -11,7 +12,10 @@ import { frameIn, headerOf, HELLO, type FrameHeader } from "../network/tcp/any-p
 import type { Certificates } from "../network/tls/certificates.js";
 
 const ANSWER_MS = 2_000;
-/** Old nodes read a greeting in this protocol version, and name their cluster in the response. */
+/**
+ * The protocol version of the first probe. Old nodes can read a greeting in this version, and name their cluster in the
+ * response.
+ */
 const COMMON_PROTOCOL = 2;
 
 export interface Probing {
@@ -20,12 +24,18 @@ export interface Probing {
   readonly seeds: readonly string[];
 }
 
-/** For an empty folder. Rejects with a {@link ConfigError}. */
+/**
+ * The check for an empty data directory: probes the seeds. Rejects with a {@link ConfigError} if one runs too old a
+ * release.
+ */
 export async function refuseOldSeeds(probing: Probing): Promise<void> {
   await refuseRunning(probing, probing.seeds, undefined);
 }
 
-/** For a folder that was used before, with the facts `meta`. Rejects with a {@link ConfigError}. */
+/**
+ * The check for a data directory that was used before: probes the members that its cluster metadata, `meta`, lists with
+ * an old release. Rejects with a {@link ConfigError} if one of them still runs it.
+ */
 export async function refuseOldMembers(
   probing: Probing,
   meta: ReadonlyMap<string, Uint8Array | undefined>,
@@ -34,7 +44,7 @@ export async function refuseOldMembers(
   const cluster = copyOf(primitives, meta.get("identity"))?.cluster;
   if (cluster === undefined) return await refuseOldSeeds(probing);
   const addresses = oldMembersIn(primitives, meta).map(({ address }) => address);
-  // The members may have other addresses by now.
+  // Probe the seeds too, because the members may have other addresses by now.
   if (addresses.length > 0) await refuseRunning(probing, [...addresses, ...seeds], cluster);
 }
 
@@ -51,7 +61,10 @@ async function refuseRunning(
   throw new ConfigError(`${refusal}. The data directory is unchanged, so the old release can start again`);
 }
 
-/** A node is too old if it refuses a greeting because of the protocol version in which this release sends it. */
+/**
+ * Whether the node at `address` is too old, which shows in its refusing a greeting because of this release's protocol
+ * version.
+ */
 async function runsOldRelease(probing: Probing, address: string, cluster: string | undefined): Promise<boolean> {
   const target = parseAddress(address);
   if (target === undefined || target.port === 0) return false;
@@ -61,12 +74,14 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
     const answer = await greet(probing, target, context, COMMON_PROTOCOL);
     if (answer === "cut off") continue;
     if (answer === "silent" || answer.protocol >= PROTOCOL_VERSION) return false;
-    // The address may belong to another cluster by now.
+    // Ignore a node of a different cluster, which may have this address by now.
     if (cluster !== undefined && BigInt(`0x${cluster}`) !== answer.clusterId) return false;
     if (answer.protocol < COMMON_PROTOCOL) return true;
-    // A node of any release refuses greetings while it starts or stops.
+    // A refusal of the first greeting proves nothing, because a node of any release refuses greetings while it starts
+    // or stops.
     if (answer.kind !== HELLO) return false;
-    // Of an older node's refusals, only that of a protocol version has this version in its header.
+    // Greet again in this release's version. An older node puts that version into the header of its refusal only if the
+    // version is its reason.
     const second = await greet(probing, target, context, PROTOCOL_VERSION);
     return typeof second === "object" && second.kind !== HELLO && second.protocol === PROTOCOL_VERSION;
   }
@@ -75,7 +90,10 @@ async function runsOldRelease(probing: Probing, address: string, cluster: string
 
 type Answer = FrameHeader | "cut off" | "silent";
 
-/** Greets as a joiner, which needs no token, and reads the header of the answer. It does not ask to join. */
+/**
+ * Sends a greeting in the role of a joining node, which needs no token, and reads the header of the response. It does
+ * not ask to join.
+ */
 function greet(
   { primitives }: Probing,
   target: Address,

@@ -1,4 +1,4 @@
-/** The work of `open`: runs a node inside the program's own process, alone or as a member of a cluster. */
+/** Implements `open`: runs a node inside the program's own process, alone or as a member of a cluster. */
 import type { ClientDefaults } from "@kvorum/client";
 import { checkOptions, keptAlive, warn, refuseUnknown } from "@kvorum/client/internal";
 import type { Log } from "@kvorum/core";
@@ -14,21 +14,27 @@ import type { NodeInProcess } from "./running-node.js";
 
 /** The settings of the node and the defaults of its buckets. */
 export interface OpenOptions extends NodeOptions, ClientDefaults {
-  /** Limits the program to the rights of this token. Without it, the program may do everything with its own node. */
+  /**
+   * Limits the program to the permissions of this token. Without it, the program may do everything with its own node.
+   */
   readonly token?: string | undefined;
   /**
-   * Gets what `kvorum start` writes to its log, such as members that are down, slow requests and a wrong clock. Without it the node
-   * logs nothing.
+   * Receives the events that `kvorum start` writes to its log, such as members that are down, slow requests and a wrong
+   * clock. Without it the node logs nothing.
    */
   readonly log?: Log | undefined;
   /**
-   * The sites with which this node merges buckets, by name. `open` does not wait for them. The folder keeps its links:
-   * repeating one changes nothing, another token or address renews it, and omitting it does not remove it.
+   * The other sites with which this node replicates buckets, by the link's name. `open` does not wait for them. The
+   * data directory keeps its links: repeating one changes nothing, another token or address renews it, and omitting it
+   * does not remove it.
    */
   readonly links?: Readonly<Record<string, LinkOptions | undefined>> | undefined;
 }
 
-/** A node that joins a cluster tries until a seed takes it in. After this time the program is told what `open` waits for. */
+/**
+ * A node that joins a cluster keeps trying until a seed admits it. After this time, a warning tells the program what
+ * `open` is waiting for.
+ */
 const PATIENCE_MS = 5_000;
 
 export async function openNode({
@@ -40,7 +46,8 @@ export async function openNode({
   links,
   ...options
 }: OpenOptions): Promise<EmbeddedKvorum<boolean>> {
-  // Checked before the node starts: if this threw later, the caller would have no object with which to stop the node.
+  // The options are checked before the node starts: if this threw later, the caller would have no object with which to
+  // stop the node.
   checkOptions({ timeout, hedge, resolve });
   refuseUnknown("open()", options, [...nodeOptionNames, "timeout", "hedge", "resolve", "token", "log", "links"]);
   const config = openConfigOf(options);

@@ -4,11 +4,14 @@ import { ConfigError } from "../config/config-error.js";
 import type { EmbeddedKvorum } from "../api/embedded/embedded.js";
 import type { OpenOptions, openNode } from "./open-node.js";
 
-/** A variable, so that bundlers do not follow it: the node reads files of its package, which a bundle lacks. */
+/**
+ * The path is in a variable so that bundlers do not follow the import. The node reads files of its package, which a
+ * bundle lacks.
+ */
 const NODE_MODULE = "./open-node.js";
 
 /**
- * Opens a data folder, runs a node on it in this process, and returns the same buckets as `connect`.
+ * Opens a data directory, runs a node on it in this process, and returns the same buckets as `connect`.
  *
  * Running calls and, until `close`, the ports of a member keep the process alive. An idle node without ports does not,
  * even if it has links: everything that it has acknowledged is on disk.

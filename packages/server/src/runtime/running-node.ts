@@ -12,11 +12,12 @@ export interface RunConfig extends Omit<NodeConfig, "http" | "listen"> {
 }
 
 /**
- * For a member of a backup that runs only to be read (I970). Its data names the addresses of the live cluster and of
- * linked sites, but it calls only `peers`. It deletes no expired items of tables.
+ * The settings of a *scratch* node: a member that was restored from a backup, and runs only to be read (I970). Its data
+ * names the addresses of the live cluster and of linked sites, but it connects only to `peers`. It deletes no expired
+ * items of tables.
  */
 export interface Scratch {
-  /** Its wall clock always shows this time, so no value expires while it is read. */
+  /** The time at which the node's wall clock stands still, so that no value expires while the backup is read. */
   readonly atMs: number;
   /** The peer addresses of the scratch cluster. Each member adds its own. */
   readonly peers: Set<string>;
@@ -27,11 +28,14 @@ export interface RunningNode {
   /** The address at which HTTP is served, as `host:port`; empty if it is not. */
   readonly httpAddress: string;
   readonly peerAddress: string;
-  /** The address of DynamoDB's API; undefined if it is not served. */
+  /** The address of the DynamoDB API; undefined if it is not served. */
   readonly dynamodbAddress?: string | undefined;
   /** Whether clients must use TLS, so that URLs begin with `https:`. */
   readonly isSecure: boolean;
-  /** Resolves when the node has built its order, or has no room to. Until then it serves single keys, and is not ready. */
+  /**
+   * Resolves when the node has built its sorted index, or the disk is too full for that. Until then it serves single
+   * keys, but does not report that it is ready.
+   */
   readonly built: Promise<void>;
   /** Refuses new requests, waits for running ones, then closes everything. */
   stop(): Promise<void>;
@@ -48,7 +52,7 @@ export interface RunningNode {
 export interface NodeInProcess extends RunningNode, Pick<NodeApi, "links" | "linkAdmin" | "shares"> {
   readonly api: EmbeddedApi;
   readonly names: NodeApi["names"];
-  /** Its budget of memory. */
+  /** The node's memory budget for caches and buffers (`--memory`). */
   readonly memoryBytes: number;
   readonly access: Access;
   readonly primitives: Primitives;

@@ -1,30 +1,46 @@
-/** Settings of V8 for a process that runs one node and nothing else. An embedded node leaves those of its program alone. */
+/**
+ * Tunes V8 for a process that runs one node and nothing else. An embedded node does not change the flags of its
+ * program.
+ */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** V8 reads each of these when it needs it, so they may be changed after its start. */
+/**
+ * The flags for every node. V8 reads each of them when it needs it, so they take effect although they are set after its
+ * start.
+ */
 const FLAGS = [
-  // The path of a request is many small functions. V8 inlines those up to this size without counting them against its budget.
+  // A request passes through many small functions. V8 inlines those up to this size without counting them against its
+  // inlining budget.
   "--max-inlined-bytecode-size-small=90",
-  // Few young objects survive. Waiting for other threads on a busy machine takes longer than copying them.
+  // Few young objects survive a collection. On a busy machine, waiting for helper threads takes longer than copying
+  // them on one.
   "--no-parallel-scavenge",
-  // What a request holds while other members answer looks long-lived to V8, which would then allocate its like among the old objects.
+  // The objects that a request holds while it waits for other members look long-lived to V8. With pretenuring, it would
+  // allocate all such objects in the old generation.
   "--no-allocation-site-pretenuring",
-  // For collectGarbage. Only contexts that are created later get the function.
+  // `collectGarbage` needs the function `gc`. Only V8 contexts that are created after this flag is set have it.
   "--expose-gc",
 ];
 
-/** These save time and cost memory, for which a small budget has no room. */
+/**
+ * From this memory budget on, the `ROOMY` flags apply. They save CPU time but cost memory, for which a smaller budget
+ * has no room.
+ */
 const ROOMY_FROM_BYTES = 256 * 1024 * 1024;
 const ROOMY = [
-  // The heap is small and most memory is in buffers, which would start a full collection after every few megabytes.
+  // Let the heap grow more between full collections. It is small and most memory is in buffers, which would otherwise
+  // start a full collection after every few megabytes.
   "--heap-growing-percent=200",
-  // A small young generation fills up before the requests in flight end, and so their objects are promoted as well.
+  // Grow the young generation quickly. A small one fills up before the requests in flight end, and their objects are
+  // then promoted to the old generation.
   "--semi-space-growth-factor=16",
 ];
 const TIGHT = ["--optimize-for-size"];
 
-/** Flags that the operator has given to Node.js keep their values. */
+/**
+ * Sets the flags that suit the node's memory budget. Flags that the operator has given to Node.js keep their values.
+ */
 export function tuneV8(budgetBytes: number): void {
   const given = process.execArgv.join(" ").replaceAll("_", "-");
   for (const flag of [...FLAGS, ...(budgetBytes < ROOMY_FROM_BYTES ? TIGHT : ROOMY)])
@@ -32,8 +48,8 @@ export function tuneV8(budgetBytes: number): void {
 }
 
 /**
- * After an ordinary collection, V8 keeps the heap's empty pages for itself, up to 100 MiB of them. This kind of
- * collection returns them to the system.
+ * The options for a garbage collection that returns the heap's empty pages to the system. After an ordinary one, V8
+ * keeps up to 100 MiB of them.
  */
 const RETURNING_PAGES = { type: "major", execution: "sync", flavor: "last-resort" } as const;
 

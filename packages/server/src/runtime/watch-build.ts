@@ -1,9 +1,15 @@
-/** Logs how the node builds its order, and tells when a start need not wait for that any longer (I574). */
+/**
+ * Logs the progress of building the sorted index, and signals when a starting node need not wait for that any longer
+ * (I574).
+ */
 import type { Clock, Log, Node } from "@kvorum/core";
 import { Signal } from "./promises.js";
 
 const LOOK_MS = { starting: 10, running: 1_000 };
-/** A build that is over before its first line, as that of a new table, leaves none. */
+/**
+ * When the build's progress is logged first, and then at which interval. A build that ends sooner, like that of a new
+ * table, logs nothing.
+ */
 const TELL_MS = { first: 500, further: 5_000 };
 const NO_ROOM =
   "the disk is too full to build the sorted index of keys; add space or delete keys, and the build continues. " +
@@ -35,7 +41,8 @@ export function watchBuild(
       }
       build.isOutOfRoom = progress.isOutOfRoom;
     }
-    // A program must get its node to make room.
+    // A full disk also ends the wait, because a program that has called `open` needs its node in order to delete keys
+    // and make room.
     isStarting &&= progress?.isAwaited === true && !progress.isOutOfRoom;
     if (!isStarting) built.send();
     cancel = clock.after(isStarting ? LOOK_MS.starting : LOOK_MS.running, look);

@@ -1,6 +1,6 @@
 /**
- * Reports that this process has no file descriptors left. Otherwise nothing would tell: the system refuses new
- * connections without asking the process, and those that exist go on.
+ * Reports when this process has run out of file descriptors. Nothing else would show it: the system refuses new
+ * connections without telling the process, and the existing ones keep working.
  */
 import { close, open } from "node:fs";
 import { devNull } from "node:os";
@@ -11,12 +11,12 @@ const EXHAUSTED: ReadonlySet<string | undefined> = new Set(["EMFILE", "ENFILE"])
 const EVENT =
   "no file descriptors left: new connections wait or are refused; raise the limit (ulimit -n), or close connections";
 
-/** Looks every two seconds. The returned function ends that. */
+/** Tries to open a file every two seconds. The returned function stops that. */
 export function watchDescriptors(faults: Faults): () => void {
   let isExhausted = false;
   const timer = setInterval(() => {
     open(devNull, (error, descriptor) => {
-      // Without an error, Node.js passes null, and some versions of Deno undefined.
+      // Test for any falsy value: without an error, Node.js passes null, but some versions of Deno pass undefined.
       if (!error) close(descriptor);
       const wasExhausted = isExhausted;
       isExhausted = EXHAUSTED.has(error?.code);

@@ -22,9 +22,9 @@ import { StopRequest } from "../../terminal/stop-request.js";
 
 interface LockOptions extends ClientOptions {
   readonly bucket: string;
-  /** Seconds. */
+  /** The lock's time to live, in seconds. */
   readonly ttl?: number;
-  /** Milliseconds. */
+  /** How long to wait for the lock, in milliseconds. */
   readonly wait?: number;
   readonly try?: boolean;
 }
@@ -84,7 +84,7 @@ async function take(
   const endMs = performance.now() + wait;
   const silence = (effect = "none"): CliError =>
     failedError("unreachable", "No response", `no response from ${api.http.url} before --wait ran out`, { effect });
-  // `waitForLock` watches the time only from its first try on.
+  // Limit the preparation by `--wait` too, because `waitForLock` counts the time only from its first attempt on.
   const late = setTimeout(() => stopped.abort(silence()), Math.min(wait + LOCK_GRACE_MS, 2 ** 30));
   const preparing = cli.keepToCluster(api).then(() => httpLockKeys(api, options.bucket, ended));
   const keys = await unlessAborted(preparing, stopped.signal).finally(() => clearTimeout(late));
@@ -114,7 +114,8 @@ async function hold(
     if (program !== undefined) exit = await run(cli, program, args, lock.token, stop, lost);
     else {
       await (json === true ? cli.printJson({ token: lock.token }) : cli.print(`${lock.token}\n`));
-      // Neither a signal's listener nor the lock's timers keep the process alive.
+      // This timer keeps the process alive while it holds the lock. Neither a signal listener nor the lock's own timers
+      // do.
       const alive = setInterval(() => {}, 2 ** 30);
       await Promise.race([stop.requested, lost]).finally(() => clearInterval(alive));
     }
@@ -127,7 +128,10 @@ async function hold(
   }
 }
 
-/** Resolves with the command's exit code when it has ended, as a shell would give it. */
+/**
+ * Runs the user's command under the lock, and stops it if the lock is lost. Resolves with its exit code, or with 128
+ * plus the signal's number, as a shell does.
+ */
 async function run(
   cli: Cli,
   program: string,
@@ -145,18 +149,20 @@ async function run(
   });
   const killSoon = (): void => void setTimeout(() => tree.signal("SIGKILL"), GRACE_MS).unref();
   void lost.then(killSoon);
-  // If this process ended at a second signal, the command would go on without the lock.
+  // A second signal kills the command instead of this process. Otherwise the command would go on without the lock.
   stop.onRepeat = killSoon;
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    // A shell ends at once, while its programs may still be finishing their work under the lock.
+    // Wait for the command's descendants too: a shell ends at once, while its programs may still be finishing their
+    // work under the lock.
     if (isStopped) await tree.ended();
     return (code ?? 128 + constants.signals[signal ?? "SIGKILL"]) as ExitCode;
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
     const why = isMissing ? "there is no such program; to run a shell command, use -- sh -c '…'" : messageOf(error);
     const detail = `cannot run ${printable(program)}: ${why}`;
-    // As in a shell. With exit code 1, a script would conclude that another holder is doing the work.
+    // These are a shell's exit codes for a program that cannot be run. With 1, a script would conclude that another
+    // holder is doing the work.
     const exit = (isMissing ? 127 : 126) as ExitCode;
     throw new CliError(exit, failedError("command-failed", "The command did not start", detail).problem);
   } finally {

@@ -1,4 +1,4 @@
-/** `login`, `logout`: the token that later commands send. */
+/** `login` and `logout`: save and remove the token that later commands send. */
 import type { Command } from "commander";
 import { tokenIdOf } from "@kvorum/core/checks";
 import { savedText } from "../../config/typed-text.js";
@@ -9,7 +9,9 @@ import { printable } from "../../terminal/output.js";
 import { savedToken, saveToken } from "../access/saved-tokens.js";
 
 const URL_HELP = "the HTTP address of any node (default: KVORUM_URL, or http://127.0.0.1:7400)";
-/** Any request would do that changes nothing, and that all releases know. */
+/**
+ * The request with which `login` tests a token. Any request would do that changes nothing, and that all releases know.
+ */
 const TRIAL_PATH = "/v1/openapi.json";
 const TRIAL_MS = 5_000;
 
@@ -38,7 +40,10 @@ async function login(cli: Cli, given: string | undefined, options: ClientOptions
   cli.say(`the token for ${printable(url)} is saved in ${printable(path)}`);
 }
 
-/** Fails only if the node rejects the token. Scripts may log in before the node runs, so other trouble is a warning. */
+/**
+ * Tests the token, and fails only if the node rejects it. A script may log in before the node runs, so any other error
+ * is just a warning.
+ */
 async function tryToken(cli: Cli, options: ClientOptions): Promise<void> {
   try {
     await cli.client(options, async (api) => void (await api.json(TRIAL_PATH)));
@@ -50,7 +55,7 @@ async function tryToken(cli: Cli, options: ClientOptions): Promise<void> {
         "revoked, or from another cluster";
       throw failedError("unauthorized", "Unauthorized", detail);
     }
-    // The node knows a token that only lacks a permission.
+    // `forbidden` needs no warning: the node knows the token, which only lacks the permission for this request.
     if (type !== "urn:kvorum:forbidden") cli.warn(`the token could not be tried: ${printable(messageOf(error))}`);
   }
 }

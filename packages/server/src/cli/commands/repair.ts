@@ -31,14 +31,18 @@ export function addRepairCommand(program: Command, cli: Cli): void {
         const view = options.wait === true ? await watch(cli, api, begun, options.json !== true) : begun;
         if (options.json === true) await cli.printJson(view);
         else await cli.print(options.wait === true ? outcome(cli, begun, view) : beginning(view));
-        // A member that has missed the beginning has compared nothing, even if it answers at the end.
+        // Both reports must have reached every member: one that missed the start has compared nothing, even if it
+        // responds at the end.
         const isWhole = [...begun.members, ...view.members].every(({ reached }) => reached);
         return isWhole || options.wait !== true ? exitCodes.done : exitCodes.partial;
       }),
     );
 }
 
-/** Members report totals since their start, so this run is the difference to the totals at its beginning. */
+/**
+ * Polls the repair until it has ended. Members report totals since their own start, so this repair's figures are the
+ * differences from `begun`.
+ */
 async function watch(cli: Cli, api: KvorumApi, begun: RepairView, withBar: boolean): Promise<RepairView> {
   const bar = progressBar(cli.io.stderr, begun.total, withBar);
   let view = begun;

@@ -84,7 +84,10 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     });
 }
 
-/** Without a key, the command is a conversation. */
+/**
+ * Checks the options of `resolve` without a key. That form is an interactive dialog, so it needs a terminal, and takes
+ * no option about a single key.
+ */
 function checkWalk(cli: Cli, { pick, value, merge, context, sort, undo: takesBack, json }: ResolveOptions): void {
   const isAboutKey = [pick, value, merge, context, sort, takesBack].some((option) => option !== undefined);
   if (isAboutKey)
@@ -100,13 +103,13 @@ function checkOptions({ merge, prefer, value, contentType }: ResolveOptions): vo
 }
 
 /**
- * The person may not have seen the versions. At a terminal they are shown first; otherwise the command needs their
- * context.
+ * Refuses `--pick` and `--value` in a script unless `--context` is given, because they could replace versions that the
+ * user has never seen. At a terminal, the versions are shown and confirmed instead.
  */
 function refuseUnseen(cli: Cli, { table }: Name, { context, pick, value }: ResolveOptions): void {
   if (context !== undefined || (pick === undefined && value === undefined) || cli.io.stdin.isTTY === true) return;
   const way = pick === undefined ? "--value" : "--pick";
-  // `get` takes no table's name.
+  // For a table, the advice names `conflicts`, because `get` does not take a table's name.
   const source = table === undefined ? "get" : `conflicts ${table.name} --json`;
   throw usageError(
     `${way} needs the --context that kvorum ${source} prints with the versions, because the key may have ` +
@@ -146,32 +149,37 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
     return exitCodes.done;
   }
   const isLate = withoutReadName(context) !== withoutReadName(envelope.context);
-  // A program may replace the versions at any moment. With their state, the merge still holds.
+  // An application may replace the versions at any moment. Sending the inbox's `state` of the versions lets the node
+  // apply the merge even then.
   const fresh = choice === "merge" && options.context === undefined ? await inbox.show(name) : undefined;
   const stored = await (choice === "merge"
     ? inbox.merge(name, fresh?.state === undefined ? { context } : fresh, prefer)
     : inbox.decide(name, { shown, context, choice, contentType, how: howOf(shown, options), isLate }));
   if ("why" in stored) throw mergeRefused(name, stored);
-  // With `questions`, it would be told as a write of a document, which is silent about other versions.
+  // Drop `questions`: with that field, `told` would report a write of a document, and not mention the remaining
+  // siblings.
   const { questions: _, ...written } = stored;
   if (pick === "delete") await told(cli, options, "resolved: deleted", written, 0);
   else await told(cli, options, `resolved: ${shown.length} became one`, written);
   return exitCodes.done;
 }
 
-/** The deletes that `context` covers and that raced a value. Only the inbox shows them. */
+/**
+ * The key's deletes that are concurrent with a value, as far as `context` covers them. They come from the conflict
+ * inbox, because a plain read does not show deletes.
+ */
 async function racedDeletes(inbox: InboxApi, name: Name, context: string): Promise<readonly SiblingView[]> {
   const [conflict, { shownWith }] = await Promise.all([inbox.show(name), import("../conflicts/shown.js")]);
   const siblings = conflict.siblings.filter(({ deleted }) => deleted);
   return shownWith(context, { ...conflict, siblings })?.siblings ?? [];
 }
 
-/** The person has not said how to resolve the conflict: the dialog of the inbox asks. */
+/** Whether to start the interactive dialog: the user is at a terminal, and has not said how to resolve the conflict. */
 function isDialog({ io }: Cli, { pick, value, merge, json }: ResolveOptions): boolean {
   return io.stdin.isTTY === true && json !== true && merge !== true && pick === undefined && value === undefined;
 }
 
-/** For the history. */
+/** Describes the user's choice in words, for the key's history of resolutions. */
 function howOf(shown: readonly SiblingView[], { pick }: ResolveOptions): string {
   if (pick === undefined) return "wrote a new value";
   if (pick === "delete") return "took the delete";
@@ -193,14 +201,14 @@ async function undo(cli: Cli, api: KvorumApi, name: Name, { json }: ResolveOptio
   return exitCodes.done;
 }
 
-/** The versions among which the person chooses. */
+/** The versions among which the user chooses: those that `--context` covers, or without it all current ones. */
 async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): Promise<readonly SiblingView[]> {
   const { context, pick } = options;
   if (context === undefined) return envelope.siblings;
   const { shownWith } = await import("../conflicts/shown.js");
   const shown = shownWith(context, envelope);
   if (shown === undefined) throw usageError("the context is not valid: copy it exactly as kvorum get prints it");
-  // If one of the versions that were shown is gone, the others have new numbers.
+  // `--pick` needs all the versions that were shown. If one of them is gone, the others have new numbers.
   const isCertain = shown.isWhole || pick === undefined;
   if (isCertain && shown.siblings.length > 0) return shown.siblings;
   throw new CliError(exitCodes.failed, {

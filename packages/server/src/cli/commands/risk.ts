@@ -1,4 +1,4 @@
-/** `risk`: lists what could be lost right now, one line for each risk, or says in one line that there is none. */
+/** `risk`: lists the data that could be lost right now, with one line for each risk, or says that there is none. */
 import type { Command } from "commander";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
 import { asTyped } from "../parsing/examples.js";

@@ -1,4 +1,7 @@
-/** `start`: runs one node in the foreground, or one for each core. `config`: shows its settings. */
+/**
+ * `start` runs one node in the foreground, or several with `--processes`. `config` shows the settings that `start`
+ * would use.
+ */
 import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
@@ -45,7 +48,7 @@ export function addNodeCommands(program: Command, cli: Cli): void {
   });
 }
 
-/** Adds the defaults that depend on the machine, for each of its members. */
+/** Adds the memory settings whose defaults depend on the machine, as they would apply to each of its nodes. */
 function withMemoryDefaults({ config, raw }: ResolvedConfig): ResolvedConfig["raw"] {
   const nodes = raw.has("processes") ? Number(raw.get("processes")?.value) || availableParallelism() : 1;
   const { budgetBytes, shares } = planMemory(config.memoryBytes ?? defaultMemory(availableMemory(), nodes));
@@ -90,7 +93,10 @@ export function givenFlags(command: Command): Map<SettingName | "config", unknow
   return given;
 }
 
-/** The schema and its library are loaded here, because most commands do not need them. */
+/**
+ * Collects and validates the node's settings. The schema and its library are loaded only here, because most commands do
+ * not need them.
+ */
 async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
   const { checkedConfig, givenSettings } = await import("../../config/resolve-config.js");
   const raw = givenSettings({ flags: givenFlags(command), env: cli.io.env });
@@ -102,15 +108,16 @@ async function configOf(cli: Cli, command: Command): Promise<ResolvedConfig> {
   return checkedConfig(raw);
 }
 
-/** The member that a data folder belongs to. Undefined if the folder is new, or does not say it. */
+/** Reads the member's name from a data directory. Undefined if the directory is new, or its identity cannot be read. */
 async function nameIn(data: string): Promise<string | undefined> {
   const { createPrimitives, logFolderOf, ownerOf } = await import("../../storage/offline/log-folder.js");
   try {
     return (await ownerOf(await logFolderOf(data), await createPrimitives()))?.name;
   } catch (error) {
-    // Without the name, the start would end before it has looked at the folder.
+    // Report missing permissions now. Otherwise the start would fail with "name is missing" before it has looked at the
+    // directory.
     if (error instanceof (await import("../../storage/data-folder/denied.js")).DeniedError) throw error;
-    // The start itself will say what else is wrong with the folder.
+    // Any other problem with the directory is reported by the start itself.
     return undefined;
   }
 }

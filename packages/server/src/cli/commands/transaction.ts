@@ -1,4 +1,7 @@
-/** `transaction`: sends operations on keys of consistent buckets, as `POST /v1/transactions` takes them. */
+/**
+ * `transaction`: runs operations on keys of strongly consistent buckets atomically, given in the form that
+ * `POST /v1/transactions` takes.
+ */
 import { isUtf8 } from "node:buffer";
 import { AT_RECORD, jsonProblem, sharedLimits, versionOfTag } from "@kvorum/core/checks";
 import type { Command } from "commander";
@@ -50,12 +53,18 @@ async function transact(
   await cli.print(answer.results.map(lineOf).join(""));
 }
 
-/** Then another idempotency key is safe, and may select owners that are up (I553). */
+/**
+ * Whether the transaction failed without any effect because the replicas of its transaction record are unreachable. A
+ * retry under a new idempotency key is then safe, and may place the record on replicas that are up (I553).
+ */
 function isRecordAway(error: unknown): boolean {
   return error instanceof CliError && error.problem["effect"] === "none" && error.problem.detail.includes(AT_RECORD);
 }
 
-/** Takes the operations as editors and Windows' shells save them. The node checks what they say. */
+/**
+ * Builds the request's body from the user's JSON, which may be UTF-8 or UTF-16, as editors and Windows shells save it.
+ * The node validates the operations.
+ */
 function bodyOf(given: Buffer): Buffer {
   if (utf16Of(given) === undefined && !isUtf8(given))
     throw usageError("the operations are neither UTF-8 nor UTF-16: save them as UTF-8");

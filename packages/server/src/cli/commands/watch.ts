@@ -1,4 +1,4 @@
-/** `watch`: prints changes as they happen, one a line, and resumes after a lost connection. */
+/** `watch`: prints changes as they happen, one on each line, and resumes after a lost connection. */
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { bucketProblem, withDigits } from "@kvorum/core/checks";
@@ -24,7 +24,10 @@ interface WatchOptions extends DocumentOptions {
   readonly limit?: number;
 }
 
-/** A block of server-sent events. It may have only an id, or nothing. */
+/**
+ * One block of a stream of server-sent events. All fields are optional, because a block may carry only an id, or
+ * nothing.
+ */
 type Block = Partial<Record<"event" | "id" | "data", string>>;
 
 const RETRY_MS = 500;
@@ -57,7 +60,10 @@ export function addWatchCommand(program: Command, cli: Cli): void {
     });
 }
 
-/** Only the first attempt fails at once: a wrong address should not look like a quiet bucket. */
+/**
+ * Follows the stream of changes, and reconnects after temporary errors. A failure before the first connection is not
+ * retried, because a wrong address must not look like a quiet bucket.
+ */
 async function follow(
   cli: Cli,
   pathAt: (cursor: string | undefined, siblings: string | undefined) => string,
@@ -75,7 +81,7 @@ async function follow(
     const close = (): void => http.close();
     signal.addEventListener("abort", close);
     try {
-      // At each connection, because a watch may outlive all the members that it began with.
+      // Learn the members again at each connection, because a watch may outlive all the members that it began with.
       if (await cli.keepToCluster(api)) knowsMembers = true;
       findOther = http.findOther;
       const body = await open(http, pathAt(cursor, siblingsParameter(cli, options)));
@@ -110,7 +116,7 @@ function isPassing(error: unknown): boolean {
   return error instanceof ConnectionError || status >= 500 || status === 429;
 }
 
-/** Ends when the connection does, also if it breaks. */
+/** Parses server-sent events. It ends without an error when the connection ends or breaks. */
 async function* blocksOf(body: Readable): AsyncGenerator<Block> {
   let block: Block = {};
   let rest = "";
@@ -127,7 +133,7 @@ async function* blocksOf(body: Readable): AsyncGenerator<Block> {
       }
     }
   } catch {
-    // The caller connects again.
+    // The connection broke. The caller reconnects.
   }
 }
 

@@ -6,7 +6,7 @@ const ANSWER_COLUMNS = 6;
 
 export class Answers {
   readonly #lines: Interface;
-  /** Lines that were typed before a question was asked. */
+  /** The lines that the user has typed ahead, before a question was asked. */
   readonly #early: string[] = [];
   #waiting: ((line: string | undefined) => void) | undefined;
   #isOver = false;
@@ -32,7 +32,10 @@ export class Answers {
     return line?.trim();
   }
 
-  /** Asks for one of `ways`. Lines are broken between them, and leave room for the answer. */
+  /**
+   * Prints a menu of the choices in `ways`, and asks for one. The menu wraps only between choices, and leaves room for
+   * the answer.
+   */
   choose(ways: readonly string[], indent = ""): Promise<string | undefined> {
     const lines: string[] = [];
     for (const way of ways) {
@@ -44,9 +47,9 @@ export class Answers {
     return this.ask(`${lines.join("\n")} > `);
   }
 
-  /** Lets another program use the terminal while `work` runs. */
+  /** Stops reading the terminal while `work` runs, so that another program, such as an editor, can use it. */
   async aside<T>(work: () => Promise<T>): Promise<T> {
-    // Node.js throws if the input has ended already.
+    // `pause` and `resume` throw if the input has ended already.
     if (!this.#isOver) this.#lines.pause();
     try {
       return await work();

@@ -1,4 +1,7 @@
-/** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
+/**
+ * Shows the versions of a key in the dialog of `resolve`: who wrote each, and, if they cannot be merged, each whole
+ * value with its type and size.
+ */
 import { letterOf, nameOfVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";
 import { Differences } from "./differences.js";

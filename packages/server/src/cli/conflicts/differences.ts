@@ -1,6 +1,6 @@
 /**
- * Shows versions one below the other at a terminal, so that their differences stand out: by fields for JSON, by lines for other text. Words that differ
- * have their version's colour, or without colours a line of `^` below them.
+ * Shows versions one below the other at a terminal, so that their differences stand out: by fields for JSON, and by
+ * lines for other text. Words that differ have their version's colour, or without colours a line of `^` below them.
  */
 import { Comparer, isJsonObject, memberOf, printJson, sameJson, withPlainLineEnds } from "@kvorum/core/checks";
 import type { Json, MergeView, Part, PartValue, TextPart } from "@kvorum/core/checks";
@@ -11,26 +11,32 @@ import { columnsOf, plural, printable, type Colours } from "../../terminal/outpu
 export interface View {
   readonly colours: Colours;
   readonly width: number;
-  /** What the version at a place is called, such as `A` or `#1`. */
+  /** The label of the version with the index `at`, such as `A` or `#1`. */
   readonly label: (at: number) => string;
-  /** How the reader gets to see what was left out. */
+  /** The hint that tells the user how to see what was left out. */
   readonly advice: string;
 }
 
-/** Equal lines around a difference. */
+/** How many equal lines are shown before and after a difference. */
 const CONTEXT_LINES = 2;
 const FIELDS_MAX = 100;
 const EQUAL_FIELDS_MAX = 40;
 const CHANGES_MAX = 100;
-/** Of one version in one place. */
+/** The most lines that are shown of one version at one difference. */
 const LINES_MAX = 40;
-/** Of a longer line only the differences are shown, with some characters around each. */
+/**
+ * A line up to this length is shown whole. Of a longer one only the differences are shown, with `CONTEXT_CHARS` around
+ * each.
+ */
 const WHOLE_LINE_CHARS = 400;
 const CONTEXT_CHARS = 30;
 const LINE_CHARS_MAX = 1_500;
 const CHOICE_INDENT = " ".repeat(8);
 
-/** One for each conflict: its comparisons share a bound. */
+/**
+ * Formats the differences between versions. Create one instance for each conflict, because all its comparisons share
+ * one limit on their work.
+ */
 export class Differences {
   readonly #comparer = new Comparer(diffWordsWithSpace);
 
@@ -41,7 +47,7 @@ export class Differences {
     return colourOf(at, colours)(colours.bold(label(at)));
   }
 
-  /** The fields that differ, and then the equal ones. */
+  /** Compares JSON values field by field. It shows the fields that differ, and then the equal ones. */
   fields(values: readonly Json[]): string {
     const fields = fieldsOf(values, []);
     const different = fields.filter(({ isSame }) => !isSame);
@@ -67,7 +73,10 @@ export class Differences {
     return [bold(this.plain(name, "  ")), ...lines].join("\n");
   }
 
-  /** Two texts are shown as one, in which lines that only one has begin with its label. */
+  /**
+   * Compares texts. Two texts are shown as one diff, in which a line that only one of them has begins with that
+   * version's label. More texts are shown one after the other.
+   */
   texts(stored: readonly string[]): string {
     const texts = stored.map(withPlainLineEnds);
     const forms = stored.map(formOf);
@@ -96,7 +105,10 @@ export class Differences {
     return [...notes, ...blocks, ...this.leftOut(left.length, "more difference")].join("\n");
   }
 
-  /** What a part of a merge was, and below it what the versions at `shown` have made of it. */
+  /**
+   * Shows one part of a merge: its value in the common ancestor, and below that its value in each version whose index
+   * is in `shown`.
+   */
   choices({ ancestor, values }: Part, kind: MergeView["kind"], shown: readonly number[]): string {
     const { dim } = this.view.colours;
     const texts = values.map((value) => value ?? undefined);
@@ -113,12 +125,15 @@ export class Differences {
     return [`${margin.slice(5)}${dim("was")}  ${was.slice(margin.length)}`, ...lines].join("\n");
   }
 
-  /** A line without marks. */
+  /** Formats a line without a version's label and without marked differences. */
   plain(text: string, indent: string): string {
     return this.#line([{ text, differs: false }], indent);
   }
 
-  /** Lines of one version. Of many, those are left out that precede the first difference. */
+  /**
+   * Formats the lines of one version's `text`, and marks where it differs from `beside`. A long text begins shortly
+   * before its first difference.
+   */
   #block(text: string, beside: string, at?: number, indent = "  "): string {
     const lines: TextPart[][] = [[]];
     for (const { text: part, differs } of this.#comparer.parts(text.replace(/\n$/, ""), beside.replace(/\n$/, ""))) {
@@ -136,7 +151,7 @@ export class Differences {
     ].join("\n");
   }
 
-  /** Equal lines. Only those next to a difference are shown. */
+  /** Formats a run of equal lines. Only those next to a difference are shown. */
   equal(
     text: string,
     followsOne: boolean,
@@ -162,7 +177,7 @@ export class Differences {
     return count > 0 ? [this.view.colours.dim(`     ⋮ ${plural(count, what)}: ${this.view.advice}`)] : [];
   }
 
-  /** One line, in as many rows as it needs. `at`: the version whose label it gets. */
+  /** Formats one line, wrapped into as many rows as it needs. `at` is the index of the version whose label it gets. */
   #line(parts: readonly TextPart[], indent: string, at?: number): string {
     const { colours, width, label } = this.view;
     const head = at === undefined ? indent : `${indent}${this.marked(at)}  `;
@@ -186,12 +201,15 @@ export class Differences {
 
 interface Field {
   readonly name: string;
-  /** Its JSON in each version that has it. */
+  /** The field's value in each version, as JSON. Undefined for a version that lacks the field. */
   readonly texts: readonly (string | undefined)[];
   readonly isSame: boolean;
 }
 
-/** Where every version has an object, its fields are compared separately. */
+/**
+ * Flattens the versions' values into a list of fields to compare. It descends into a field only if every version has an
+ * object there.
+ */
 function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]): readonly Field[] {
   const objects = values.every(isJsonObject) ? values : [];
   const names = [...new Set(objects.flatMap((object) => Object.keys(object)))];
@@ -206,12 +224,12 @@ function fieldsOf(values: readonly (Json | undefined)[], path: readonly string[]
   return [{ name: path.join(".") || "the value", texts, isSame: values.every((value) => sameJson(value, values[0])) }];
 }
 
-/** A version is compared with the first one that differs from it. */
+/** The text with which the version `at` is compared: the first one that differs from it. */
 function besideOf(texts: readonly (string | undefined)[], at: number): string {
   return texts.find((text) => text !== undefined && text !== texts[at]) ?? "";
 }
 
-/** What a terminal does not show of a text. */
+/** Describes what a terminal does not show of a text: its kind of line ends, and a byte order mark. */
 function formOf(text: string): string {
   const ends = Object.entries({ CRLF: /\r\n/, LF: /(?<!\r)\n/, CR: /\r(?!\n)/ }).filter(([, end]) => end.test(text));
   const names = ends.map(([name]) => name).join(" and ") || "LF";
@@ -232,7 +250,7 @@ function excerpt(parts: readonly TextPart[]): readonly TextPart[] {
   return shown;
 }
 
-/** Breaks after a space or a comma, if the second half of the row has one. */
+/** Wraps a line into rows. It breaks after a space or a comma, if the second half of the row has one. */
 function wrapped(letters: readonly TextPart[], width: number): (readonly TextPart[])[] {
   const rows = [];
   let from = 0;

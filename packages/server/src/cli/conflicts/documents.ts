@@ -1,4 +1,7 @@
-/** Documents at the command line: when they are shown, and their questions in words. */
+/**
+ * Documents at the command line: when a listing shows merged documents instead of siblings, and how their conflicts are
+ * described.
+ */
 import {
   isJsonList,
   isJsonObject,
@@ -32,31 +35,37 @@ const PATHS_IN_LINE_MAX = 3;
 const CANDIDATE_CHARS_MAX = 40;
 
 /**
- * The parameter `siblings` of a list or a watch. Scripts rely on the output, so only a terminal gets documents without
- * the flag.
+ * The query parameter `siblings` of a listing or a watch. Without `--document`, only a terminal gets merged documents,
+ * because scripts rely on the output's form.
  */
 export function siblingsParameter(cli: Cli, { document, json }: DocumentOptions): "document" | undefined {
   return document === true || (json !== true && cli.io.stdout.isTTY === true) ? "document" : undefined;
 }
 
-/** As `cli.printJson`, but merged numbers keep their digits. */
+/** Like `cli.printJson`, but the numbers in merged documents keep all their digits. */
 export function printItems(cli: Cli, { document }: DocumentOptions, items: object): Promise<void> {
   return document === true ? cli.print(`${printJson(items as Json)}\n`) : cli.printJson(items);
 }
 
-/** On one line. Undefined if the node has sent none, and for a single text, which would get quotes. */
+/**
+ * A key's merged document, as JSON on one line. Undefined if the node has sent none, and for a single value that is not
+ * an object or list, which JSON would put into quotes.
+ */
 export function documentText({ siblings, merged, unmerged }: Omit<ListedItem, "key">): string | undefined {
   if (merged === undefined || unmerged !== undefined) return undefined;
   return siblings.length > 1 || isJsonObject(merged) || isJsonList(merged) ? printJson(merged) : undefined;
 }
 
-/** Such as `2 questions: /title, /due`. */
+/** Summarizes a document's conflicts, such as `2 conflicts: /title, /due`. */
 export function questionsInLine({ merged, paths: questions = [] }: Merged): string {
   const names = questions.slice(0, PATHS_IN_LINE_MAX).map((question) => pathName(question, merged));
   return `${plural(questions.length, "conflict")}: ${names.join(", ")}${questions.length > names.length ? ", …" : ""}`;
 }
 
-/** An element of a list is named by its title, if it has one in `merged`: its id often means nothing to a person. */
+/**
+ * Names the path of a conflict for the user. An element of a list is named by its title, if it has a unique one in
+ * `merged`, because its id often means nothing to a person.
+ */
 export function pathName({ path }: OpenConflict, merged?: Json): string {
   if (path === "") return "the whole value";
   const parts = path.split("/");
@@ -80,7 +89,10 @@ export function shortened(text: string, charsMax: number): string {
   return text.length > charsMax ? `${text.slice(0, charsMax - 1).replace(/[\ud800-\udbff]$/, "")}…` : text;
 }
 
-/** Only for a remark on stderr, so a failure gives undefined and does not fail the command. */
+/**
+ * Reads a key as a document, only for a remark on stderr. So a failure returns undefined, and does not fail the
+ * command.
+ */
 export async function peekDocument(api: KvorumApi, name: Name, read: ReadOptions): Promise<Envelope | undefined> {
   try {
     return (await api.envelope(name.bucket, name, { ...read, document: true })).envelope;
@@ -90,7 +102,7 @@ export async function peekDocument(api: KvorumApi, name: Name, read: ReadOptions
   }
 }
 
-/** After an answer that has counted the questions. */
+/** Lists a document's unresolved conflicts on stderr, after a response has said that there are `count` of them. */
 export async function tellQuestions(
   cli: Cli,
   api: KvorumApi,
@@ -107,7 +119,10 @@ export async function tellQuestions(
   cli.say(`to resolve, run: ${keyCommand(cli, "resolve", name, [], options)}`);
 }
 
-/** In the order in which the candidates are named. */
+/**
+ * Says who set each conflicting value and when, newest first, which is the order in which `questionLines` names the
+ * values.
+ */
 function writersLine({ candidates }: OpenConflict): string {
   const sets = candidates.flatMap(({ writer, timestamp }) =>
     timestamp === undefined

@@ -1,4 +1,4 @@
-/** Lets a person write the result in their own editor. */
+/** Lets the user write the resolution of a conflict in their own editor. */
 import { isUtf8 } from "node:buffer";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ export async function edited(text: string, extension: string, env: Io["env"]): P
     const path = join(folder, `value${extension}`);
     // The value may be secret: only this user may read the file.
     await writeFile(path, text, { mode: 0o600 });
-    // The variable may contain arguments, as in "code --wait".
+    // The editor is run through a shell, because the variable may contain arguments, as in "code --wait".
     const child = spawn(`${editor} ${process.platform === "win32" ? `"${path}"` : quoted(path)}`, {
       shell: true,
       stdio: "inherit",

@@ -13,33 +13,33 @@ export interface Version extends SiblingView {
   /** This version deletes the key. */
   readonly deleted: boolean;
   readonly bytes: number;
-  /** The writers who set its conflicting values. */
+  /** The writers who set this version's conflicting values. */
   readonly setBy?: readonly string[];
-  /** Only beside a delete. */
+  /** What this version has changed. Set only if the version is concurrent with a delete. */
   readonly edits?: readonly Change[];
 }
 
 export interface Conflict extends Name {
-  /** The context that covers all shown versions. */
+  /** The causal context that covers all versions in `siblings`. */
   readonly context: string | null;
-  /** The oldest first. */
+  /** The key's concurrent versions, the oldest first. */
   readonly siblings: readonly Version[];
   readonly kind: ContentKind;
   readonly state?: string;
   readonly carried?: boolean;
-  /** Only where a delete has raced several values. */
+  /** What applications read for the key. Set only where a delete is concurrent with several values. */
   readonly reading?: { readonly value?: string; readonly isDocument: boolean };
-  /** Null if only whole versions can be chosen. */
+  /** The three-way merge of the versions. Null if they cannot be merged, so that only a whole version can be chosen. */
   readonly merge: MergeView | null;
   readonly reason: { readonly summary: string; readonly detail: string };
   readonly assigned: { readonly to: string; readonly note: string } | null;
-  /** The decisions about this key, the newest first. */
+  /** The earlier resolutions of this key, the newest first. */
   readonly history: readonly PastDecision[];
 }
 
 export interface PastDecision {
   readonly id: string;
-  /** Milliseconds since the epoch. */
+  /** When the conflict was resolved, in milliseconds since the epoch. */
   readonly at: number;
   readonly by: string | null;
   readonly how: string;
@@ -53,29 +53,29 @@ export interface ConflictList extends LeftOut {
 }
 
 export interface Decision {
-  /** The key has changed since `context` was read, so `shown` may lack versions that the person saw. */
+  /** Whether the key has changed since `context` was read, so that `shown` may lack versions that the user saw. */
   readonly isLate?: boolean;
-  /** The versions among which the person chose, and the context that covers them. */
+  /** The versions among which the user chose. `context` is the causal context that covers them. */
   readonly shown: readonly ShownVersion[];
   readonly context: string;
   readonly state?: string | undefined;
   readonly choice: Choice;
-  /** Instead of the type that follows from the choice. */
+  /** Overrides the content type that follows from the choice. */
   readonly contentType?: string | undefined;
-  /** For the history: `took version B`. */
+  /** A description of the choice for the key's history, such as `took version B`. */
   readonly how: string;
 }
 
 export interface Decided {
-  /** The id by which the decision can be undone. */
+  /** The id by which the resolution can be undone. */
   readonly id: string;
-  /** False if it was concurrent with another write. */
+  /** False if the resolution was concurrent with another write. */
   readonly undoable: boolean;
-  /** The number of versions that were written in the meantime, and remain. */
+  /** The number of versions that were written after the user saw the conflict. They remain as siblings. */
   readonly newer: number;
-  /** 0 if the key's versions merge now. */
+  /** The number of conflicts that remain. It is 0 if the key's versions now merge automatically. */
   readonly questions?: number;
-  /** The context of the write, and the number of versions now. */
+  /** The causal context after the write. `siblings` is the number of versions that the key has now. */
   readonly context: string;
   readonly siblings: number;
 }
@@ -85,13 +85,19 @@ export interface Unmerged {
   readonly open: readonly { readonly path: string; readonly kind: string }[];
 }
 
-/** An undo takes a write for each version, and the node limits the time of each. */
+/**
+ * How long to wait for an undo. It is long, because an undo takes one write for each version, and the node limits only
+ * the time of each write.
+ */
 const UNDO_MS = 300_000;
 
 export class InboxApi {
   constructor(readonly api: KvorumApi) {}
 
-  /** Conflicts that are not postponed, newest first, as in the console. */
+  /**
+   * Lists the conflicts that are not postponed, newest first, as in the console. With `all`, it includes the keys that
+   * merge automatically.
+   */
   list(bucket: string | undefined, cursor: string | null, all: boolean): Promise<ConflictList> {
     const asked = { bucket, state: "open", order: "newest", deletes: true, cursor: cursor ?? undefined };
     return this.api.json(`/v1/conflicts${query({ ...asked, merges: all ? undefined : false })}`);
@@ -104,12 +110,16 @@ export class InboxApi {
   async decide(name: Name, { shown, context, state, choice, contentType, how, isLate }: Decision): Promise<Decided> {
     const result = writeBack(shown, choice);
     const typed = "delete" in result ? {} : { contentType: contentType ?? (result.contentType || undefined) };
-    // Only the node knows the versions that have expired since.
+    // Leave the expiry of a new value to the node, because only the node knows the versions that have expired since
+    // they were shown.
     const expiry = choice.kind === "value" && isLate === true && { expires: undefined };
     return await this.#resolve(name, { context, state, ...result, ...typed, ...expiry, how });
   }
 
-  /** Merges the versions that were shown. Returns why, if that leaves questions. */
+  /**
+   * Stores the merge of the versions that were shown. If they conflict, it returns the reason and the conflicting paths
+   * instead.
+   */
   async merge(
     name: Name,
     { context, state }: Pick<Conflict, "context" | "state">,
@@ -138,7 +148,7 @@ export class InboxApi {
     return { id: resolution.id, undoable: resolution.undoable, ...written };
   }
 
-  /** Returns the number of values that are back. */
+  /** Undoes a resolution. Returns the number of versions that it has brought back. */
   async undo(name: Name, id: string): Promise<number> {
     const path = pathOf(name, "/undo");
     const undone = await this.api.submit<{ readonly siblings: number }>("POST", path, { resolution: id }, 200, UNDO_MS);

@@ -1,9 +1,10 @@
-/** Versions are called A, B, C, as in the console. Each has a colour of its own, and none is the colour of an error. */
+/** Labels versions A, B, C and so on, as the console does. Each has a colour, and none is red, the colour of errors. */
 import { letterOf } from "@kvorum/core/checks";
 import type { Colours } from "../../terminal/output.js";
 
 /**
- * The version that an answer names: `B`, and also `b` for the first four, whose small letters are no commands. Undefined for any other answer.
+ * The index of the version that an answer names by its letter. The first four may also be given in lower case, because
+ * `a` to `d` are not commands of the dialog. Undefined for any other answer.
  */
 export function versionNamed(answer: string, count: number): number | undefined {
   const letter = /^[a-d]$/.test(answer) ? answer.toUpperCase() : answer;

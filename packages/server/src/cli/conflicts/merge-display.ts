@@ -1,6 +1,6 @@
 /**
- * Shows a merge at a terminal: who changed what, which changes are in the result, and which are questions. Each change
- * has a number, by which a person can decide it differently.
+ * Shows a three-way merge at a terminal: who changed what, which changes are in the result, and which conflict. Each
+ * change has a number, by which the user can choose a different value for it.
  */
 import {
   assembled,
@@ -19,13 +19,13 @@ import type { Differences } from "./differences.js";
 import { columnsOf, formatTime, plural, printable } from "../../terminal/output.js";
 import type { Version } from "./inbox-api.js";
 
-/** Of each kind. The editor has all. */
+/** The most merged changes, and the most conflicts, that are shown. The editor shows all of them. */
 const CHANGES_MAX = 50;
 const RESULT_LINES_MAX = 40;
 const NAME_COLUMNS_MAX = 32;
 
 export class MergeDisplay {
-  /** The parts that are not the same in all versions. The first has the number 1. */
+  /** The parts of the value that are not the same in all versions. The user sees them numbered from 1. */
   readonly changes: readonly Row[];
   readonly #rows: readonly Row[];
   readonly #numbers: ReadonlyMap<Row, number>;
@@ -37,7 +37,7 @@ export class MergeDisplay {
   ) {
     this.#rows = rowsOf(merge.root);
     const changes = this.#rows.filter(({ part }) => part.state !== "same");
-    // The changes of a text are shown in their places, and of JSON the questions come last.
+    // A text's changes stay in the order of its lines. For JSON, the conflicts come after the merged changes.
     const placeOf = ({ part }: Row): number => Number(merge.kind === "json" && isQuestion(part));
     this.changes = changes.sort((a, b) => placeOf(a) - placeOf(b));
     this.#numbers = new Map(this.changes.map((row, at) => [row, at + 1]));
@@ -78,7 +78,7 @@ export class MergeDisplay {
     });
   }
 
-  /** The changed lines, and those next to them. */
+  /** The result of a text's merge: the changed lines, with a few unchanged ones around them. */
   #textResult(picks: Picks): readonly string[] {
     return this.#rows.flatMap(({ part }, at) => {
       if (part.state === "same") return this.#equal(part, at, "    ").split("\n");
@@ -121,14 +121,15 @@ export class MergeDisplay {
     ].join("\n\n");
   }
 
-  /** A change that is no question: on one line, if it fits. */
+  /** Formats a change that has merged without a conflict: on one line, if it fits. */
   #brief(row: Row, names: number, writers: number): string {
     const { part } = row;
     const name = padded(printable(nameOfRow(row)), names);
     const gap = " ".repeat(writers - columnsOf(this.#writers(part, false)));
     const what = printable(whatOf(withLabels(part)).slice(0, 2 * this.differences.view.width));
     const taken = columnsOf(`${this.#number(row)}${name}  `) + writers + 2;
-    // The beginning tells what was added or removed, but not what was changed.
+    // An added or removed value may be truncated, since its beginning identifies it. An edit that does not fit is shown
+    // in full, because its beginning may not show what changed.
     const isEdit = part.result !== null && part.ancestor !== null;
     if (isEdit && taken + columnsOf(what) > this.differences.view.width) return this.change(row, false);
     return `${this.#number(row)}${name}  ${this.#writers(part, true)}${gap}  ${cut(what, this.differences.view.width - taken)}`;
@@ -161,7 +162,10 @@ export class MergeDisplay {
     return `changed${by}; the rule ${part.rule} gives ${cut(part.result ?? "nothing", 30)}`;
   }
 
-  /** `A phone`; of several versions only the letters. */
+  /**
+   * Names who made a change: a version's letter with its writer, such as `A phone`, or for several versions only their
+   * letters.
+   */
   #writers({ changedBy }: Part, isMarked: boolean): string {
     const letters = changedBy.map((at) => (isMarked ? this.differences.marked(at) : this.differences.view.label(at)));
     const [only = -1, other] = changedBy;
@@ -180,7 +184,7 @@ export class MergeDisplay {
   }
 }
 
-/** Equal lines stand below the values of a change. */
+/** The indentation of a text's unchanged lines, which aligns them with the values of a change. */
 const TEXT_INDENT = " ".repeat(11);
 
 function withLabels(part: Part): Part {
@@ -207,7 +211,7 @@ function padded(text: string, columns: number): string {
   return text + " ".repeat(Math.max(0, columns - columnsOf(text)));
 }
 
-/** The lines of indented JSON, in which each part stays on one line if it fits. */
+/** Formats a value as indented JSON, in which each object or list stays on one line if it fits into `width`. */
 function fitted(value: Json, width: number, name = "", end = ""): readonly string[] {
   const whole = `${name}${printJson(value)}${end}`;
   const isList = isJsonList(value);

@@ -1,17 +1,19 @@
-/** Asks a person about one change of a merge: which version the result shall have there, or which other value. */
+/**
+ * Asks the user about one change of a merge: which version's value the result is to have there, or which other value.
+ */
 import { jsonProblem, letterOf, laidOut, type MergeView, type Part, type PartPick } from "@kvorum/core/checks";
 import type { Answers } from "./answers.js";
 import { versionNamed } from "./letters.js";
 
 interface Asked {
   readonly kind: MergeView["kind"];
-  /** Such as `1 of 3: `. */
+  /** The question's position, printed before the menu, such as `1 of 3: `. */
   readonly place: string;
-  /** Why the part can't have this JSON. */
+  /** Validates a value that the user has typed. Returns why the part cannot have this JSON, or undefined. */
   readonly problemOf: (json: string) => string | undefined;
 }
 
-/** Undefined if the person enters `q` or gives no answer. */
+/** Asks for the value of one part. Returns undefined if the user enters `q` or ends the input. */
 export async function askPick(
   answers: Answers,
   part: Part,
@@ -44,12 +46,15 @@ export async function askPick(
   }
 }
 
-/** The last line of a text may have no line feed. */
+/** Whether lines of a text are empty or end with a line feed. The last line of a text may lack one. */
 function isEnded(lines: string | null): boolean {
   return lines === null || lines === "" || lines.endsWith("\n");
 }
 
-/** What the versions have at a question, each once: their lines, or the elements of their lists. */
+/**
+ * The choice that keeps what all versions have at a conflict: their distinct lines, or the elements of their lists.
+ * Undefined if there is nothing to join.
+ */
 function together(part: Part, kind: MergeView["kind"]): string | undefined {
   if (kind === "json") return part.joined;
   const texts = [...new Set(part.values)].filter((value) => value !== null && value !== "" && value !== part.ancestor);

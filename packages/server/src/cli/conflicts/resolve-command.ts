@@ -1,10 +1,13 @@
-/** Commands about a key that Kvorum prints, complete and ready to be pasted into a shell. */
+/** Builds the commands about a key that Kvorum suggests, complete and ready to be pasted into a shell. */
 import { operands, quoted } from "@kvorum/core/checks";
 import type { Envelope } from "../../rest-client/envelope.js";
 import type { Cli, ClientOptions } from "../cli.js";
 import type { Name } from "../../rest-client/table-names.js";
 
-/** `way`: an option such as `--pick 1`; empty if the user has not seen the versions yet. */
+/**
+ * The `resolve` command for a key, with its causal context. `way` is an option such as `--pick 1`, or empty if the user
+ * has not seen the versions yet.
+ */
 export function resolveCommand(
   cli: Pick<Cli, "command">,
   { context, ...named }: Name & Pick<Envelope, "context">,
@@ -15,14 +18,17 @@ export function resolveCommand(
   return keyCommand(cli, "resolve", named, ways, options);
 }
 
-/** The dialog about the conflicts of a bucket or table, or of all. */
+/** The `resolve` command that starts the dialog about the conflicts of a bucket or table, or of all buckets. */
 export function walkCommand(cli: Pick<Cli, "command">, bucket: string | undefined, options: ClientOptions): string {
   return [cli.command("resolve"), ...nodeOptions(options), ...(bucket === undefined ? [] : [operands(bucket)])].join(
     " ",
   );
 }
 
-/** `ways`: options of the command; empty ones are left out. */
+/**
+ * The command `name` for one key, with quoting for a shell. `ways` are further options of the command; empty ones are
+ * left out.
+ */
 export function keyCommand(
   cli: Pick<Cli, "command">,
   name: string,

@@ -15,6 +15,7 @@ export async function confirmShown(cli: Cli, { siblings }: Envelope, question: s
 
 function show({ io: { stderr: output, env } }: Cli, siblings: Envelope["siblings"]): void {
   output.write(siblingTables(siblings, widthOf(output), coloursFor(output, env)));
-  // The prompt library reads the width from the stream. With a width of 0 it would print one letter a line.
+  // Give the stream a width, because the prompt library reads it from there. With a width of 0, it would print one
+  // letter on each line.
   if (output.columns === 0) Object.assign(output, { columns: widthOf(output) });
 }

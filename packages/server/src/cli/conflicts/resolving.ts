@@ -1,4 +1,7 @@
-/** The ways in which a person comes from a merge to a result: by answering its questions, and in an editor. */
+/**
+ * The two ways in which the user resolves a merge in the dialog: by choosing a value for each conflict, and in an
+ * editor.
+ */
 import {
   assembled,
   draftOf,
@@ -18,18 +21,18 @@ import { askPick } from "./picking.js";
 
 export interface Chosen {
   readonly choice: Choice;
-  /** For the history. */
+  /** A description of the choice, for the key's history of resolutions. */
   readonly how: string;
 }
 
-/** Each method returns undefined if the person turns back. */
+/** Collects the user's choices for one key. `pick` and `edit` return undefined if the user goes back. */
 export class Resolving {
   readonly #picks = new Map<string, PartPick>();
 
   constructor(
     readonly display: MergeDisplay,
     readonly answers: Answers,
-    /** Whether the value is an item of a table. */
+    /** Whether the value is an item of a DynamoDB table, which must remain valid as one. */
     readonly isItem: boolean,
   ) {}
 
@@ -38,7 +41,10 @@ export class Resolving {
     return /^\d+$/.test(answer) ? this.display.changes[Number(answer) - 1] : undefined;
   }
 
-  /** Asks about `first` and about each question, and shows the result. Without either, the result was shown already. */
+  /**
+   * Asks about the change `first` and about each conflict, then shows the result for confirmation. If there is neither,
+   * the user has seen the result already, and it is chosen at once.
+   */
   async pick(first?: Row): Promise<Chosen | undefined> {
     const { display, answers } = this;
     if (first === undefined && display.merge.questions === 0) return this.#chosen();
@@ -68,7 +74,7 @@ export class Resolving {
       text = await answers.aside(() => edited(text, merge.kind === "json" ? ".json" : ".txt", answers.io.env));
       const result = resultOfDraft(text, merge, versions);
       const why = result.ok ? this.#itemProblem("text" in result.choice ? result.choice.text : undefined) : result.why;
-      // Leaving the editor without saving must not count as a decision.
+      // Ask again if the text is unchanged, because leaving the editor without saving must not count as a resolution.
       if (why === undefined && text === draft) {
         const answer = await answers.ask("The file is unchanged.\nEnter saves the result as it is · q back > ");
         if (answer !== "") return undefined;
@@ -87,14 +93,20 @@ export class Resolving {
     return pick !== undefined;
   }
 
-  /** The result without the other changes, which may not be decided yet. */
+  /**
+   * The merged value with only this one change, to validate it. The other changes are left out, because they may still
+   * be unresolved.
+   */
   #withOnly(row: Row, value: string): string {
     const { changes, merge } = this.display;
     const picks = new Map(changes.map((each) => [each.part.id, { value: each === row ? value : null }]));
     return assembled(merge.root, picks) ?? "";
   }
 
-  /** Without `json`, a stored version was taken as it is. */
+  /**
+   * Why `json` is not a valid item of a table, or undefined. `json` is undefined if a stored version was taken as it
+   * is, which needs no check.
+   */
   #itemProblem(json: string | undefined): string | undefined {
     const why = this.isItem && json !== undefined ? attributesProblem(json) : undefined;
     return why && `An item can't have that: ${printable(why)}`;
@@ -106,7 +118,7 @@ export class Resolving {
   }
 }
 
-/** `1`, or `1-4`. */
+/** The range of the changes' numbers for a menu, such as `1` or `1-4`. */
 export function numbersOf({ changes: { length } }: MergeDisplay): string {
   return length === 1 ? "1" : `1-${length}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Tells from a context which of a key's current versions the user has seen. `resolve` then chooses among these, and
- * keeps versions that were written later.
+ * Determines from a causal context which of a key's current versions the user has seen. `resolve` then chooses among
+ * these, and keeps versions that were written later.
  */
 import { clockJson, peekContext } from "@kvorum/core";
 import { nodeText, withoutReadName } from "@kvorum/client/internal";
@@ -13,7 +13,7 @@ export interface Shown {
   readonly isWhole: boolean;
 }
 
-/** Returns undefined if the context is invalid. */
+/** Selects the current versions that `context` covers. Returns undefined if the context is invalid. */
 export function shownWith(
   context: string,
   { context: current, siblings }: Pick<Envelope, "context" | "siblings">,
@@ -27,8 +27,9 @@ export function shownWith(
     const colon = dot.lastIndexOf(":");
     return (clock.get(dot.slice(0, colon)) ?? 0) >= Number(dot.slice(colon + 1));
   });
-  // A dot that the context covers belongs to an existing version, or to one that had been replaced before the list was
-  // shown. In the second case an existing version has seen it.
+  // All shown versions still exist if each entry of the context's clock is reached by the clock of a remaining one. A
+  // dot that the context covers belongs either to a shown version, or to an older one, which a shown version's clock
+  // then includes.
   const isWhole = [...clock].every(([actor, n]) => shown.some((sibling) => (sibling.clock[actor] ?? 0) >= n));
   return { siblings: shown, isWhole };
 }

@@ -7,13 +7,16 @@ import type { SiblingView } from "../../rest-client/envelope.js";
 import { Differences } from "./differences.js";
 import { columnsOf, formatBytes, formatTime, printable, type Colours } from "../../terminal/output.js";
 
-/** With these, two siblings fit into 80 columns. */
+/** These widths are chosen so that two siblings fit into 80 columns. */
 const LABEL_WIDTH = 9;
 const COLUMN_WIDTH_MIN = 34;
 const COLUMN_WIDTH_MAX = 60;
 const VALUE_LINES_MAX = 24;
 const VALUE_CHARS_MAX = 2000;
-/** In more lines, a reader no longer finds the differences without marks. */
+/**
+ * A value with more lines than this is shown below the table, with its differences marked, because a reader would no
+ * longer find them unaided.
+ */
 const CELL_LINES_MAX = 6;
 
 /** Tables with as many siblings as fit into `width` columns. Siblings are numbered from 1, as for `resolve --pick`. Long texts follow below the tables, with their differences marked. */
@@ -84,7 +87,10 @@ function oneTable(
   return drawn(rows, [LABEL_WIDTH, ...siblings.map(() => columnWidth)], colours);
 }
 
-/** Drawn here, because the table library takes many seconds to measure cells of many lines. The first row is bold. */
+/**
+ * Draws a table with borders, and with its first row in bold. The table library is not used, because it takes many
+ * seconds to measure cells of many lines.
+ */
 function drawn(rows: readonly (readonly string[])[], widths: readonly number[], { bold }: Colours): string {
   const border = (left: string, between: string, right: string): string =>
     left + widths.map((width) => "─".repeat(width)).join(between) + right;
@@ -105,21 +111,23 @@ function drawn(rows: readonly (readonly string[])[], widths: readonly number[], 
 
 /** Breaks lines that are longer than `width`. */
 function broken(text: string, width: number): string {
-  // Letters such as Chinese ones take two columns.
+  // If the text has characters beyond Latin, assume that each takes two columns, as Chinese ones do.
   const letters = /^[ -\u02ff\n]*$/.test(text) ? width : Math.floor(width / 2);
   return text.replace(new RegExp(`.{${letters}}(?=.)`, "gu"), "$&\n");
 }
 
 /**
- * Which node accepted the write, and which versions the writer had seen. A write without a context replaces nothing, so
- * its value became a sibling.
+ * Says which node accepted the write, and whether the writer sent a causal context. A blind write replaces nothing,
+ * which explains why its value became a sibling.
  */
 export function originOf({ origin }: SiblingView): string {
   const role = origin.fallback ? " (fallback)" : "";
   return `${memberOf(origin)}${role}, ${origin.context ? "with a context" : "blind"}`;
 }
 
-/** Members of two sites may have the same name. */
+/**
+ * The member that accepted a write, with its site if it has one, because members of two sites may have the same name.
+ */
 export function memberOf({ node, site }: SiblingView["origin"]): string {
   return printable(site === undefined ? node : `${node} at ${site}`);
 }
@@ -131,8 +139,8 @@ function clockOf({ clock }: SiblingView): string {
 }
 
 /**
- * The value for people: JSON is indented, control characters are written out, other bytes are hexadecimal, and long
- * values are cut.
+ * A value for display: JSON is indented, control characters are escaped, binary data is hexadecimal, and long values
+ * are truncated.
  */
 export function valuePreview({ value, encoding }: SiblingView): string {
   if (encoding === "base64") return bytesPreview(value);
@@ -154,7 +162,10 @@ function bytesPreview(base64: string): string {
   return `${formatBytes(bytes.length)}: ${hex}${bytes.length > 16 ? " …" : ""}`;
 }
 
-/** Indents JSON, if this changes only white space. Parsing would round a long number. */
+/**
+ * Indents JSON, but only if that changes nothing except white space, because parsing and printing would round a long
+ * number.
+ */
 function indented(json: string): string {
   if (!/^[{[]/.test(json) || nestingProblem(json) !== undefined) return json;
   try {

@@ -1,11 +1,14 @@
-/** Lists of the keys that wait for a decision, without those that merge by themselves. */
+/**
+ * The notes for a list that shows only the keys with conflicts to resolve, and leaves out those that merge
+ * automatically.
+ */
 import type { ConflictViews } from "@kvorum/core";
 import type { Cli } from "../cli.js";
 import { plural } from "../../terminal/output.js";
 
 export type LeftOut = Pick<ConflictViews, "others" | "unchecked">;
 
-/** `hint`: follows the number of keys that merge. */
+/** Says how many keys the list has left out. `hint` follows that number, and tells the user how to see them. */
 export function tellLeftOut(cli: Cli, { others = 0, unchecked = 0 }: LeftOut, hint: string): void {
   if (others > 0)
     cli.say(`${plural(others, "key")} ${others === 1 ? "merges automatically" : "merge automatically"}; ${hint}`);

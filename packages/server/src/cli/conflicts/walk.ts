@@ -1,6 +1,7 @@
 /**
- * `kvorum resolve` at a terminal: shows one conflict after the other, with its reason and its merge, or that of one key. A decision replaces only the
- * versions that were shown. It can be undone until the command ends, and afterwards with `--undo` or in the console.
+ * `kvorum resolve` at a terminal: shows one conflict after the other, or that of one key, each with its reason and its
+ * merge. A resolution replaces only the versions that were shown. It can be undone until the command ends, and
+ * afterwards with `--undo` or in the console.
  */
 import { answersOf, choiceOfDocument, choiceOfPicks, letterOf, namedVersions, shownNames } from "@kvorum/core/checks";
 import { CliError, problemLine } from "../../terminal/exit.js";
@@ -21,7 +22,10 @@ import { MergeDisplay } from "./merge-display.js";
 
 const DAY_MS = 24 * 3_600_000;
 
-/** `what`: a bucket, undefined for all, or a key. Only that key is shown then, unless the person wants to go on. */
+/**
+ * Runs the dialog. `what` is a bucket's name, undefined for all buckets, or one key. In the last case only that key is
+ * shown, unless the user asks to go on.
+ */
 export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | undefined, all = false): Promise<void> {
   const answers = new Answers(cli.io);
   try {
@@ -32,14 +36,14 @@ export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | 
   }
 }
 
-/** What follows an answer: the next key, the same one again, or the end. */
+/** What the dialog shows after an answer: the next key, the same one again, or nothing more. */
 type NextKey = "next" | "again" | "quit";
 
 class Walk {
   readonly #colours: Colours;
-  /** Decisions that can be undone, the last one at the end. */
+  /** The resolutions of this dialog that can be undone, the latest at the end. */
   readonly #decided: { readonly name: Name; readonly id: string }[] = [];
-  /** Keys to show before the rest of the list, because their decision was undone. */
+  /** A stack of keys to show before the rest of the list, because their resolution was undone. */
   readonly #first: Name[] = [];
 
   constructor(
@@ -62,7 +66,10 @@ class Walk {
     }
   }
 
-  /** `all`: also the keys that merge by themselves. */
+  /**
+   * Goes through the conflicts of a bucket, or of all buckets. With `all`, it includes the keys that merge
+   * automatically.
+   */
   async through(bucket: string | undefined, all = false): Promise<void> {
     let page = await this.inbox.list(bucket, null, all);
     tellLeftOut(this.cli, page, "--all shows such keys too");
@@ -84,14 +91,17 @@ class Walk {
     this.cli.say(`${plural(this.#decided.length, "key")} resolved`);
   }
 
-  /** After the last key, the last decision can still be undone. */
+  /** After the last key, offers to undo the last resolution before the dialog ends. */
   async #end(): Promise<NextKey> {
     if (this.#decided.length === 0) return "quit";
     const answer = await this.answers.ask("\nThat was the last one. Enter quits, u undoes the last resolution > ");
     return answer === "u" ? await this.#undo(undefined) : "quit";
   }
 
-  /** The list also has keys of which too few owners answer. The others can still be decided. */
+  /**
+   * Shows a key's conflict, or skips the key if it has no read quorum. The list includes such keys, and the others can
+   * still be resolved.
+   */
   async #visitOrSkip(name: Name): Promise<NextKey> {
     try {
       return await this.#visit(name);
@@ -121,7 +131,7 @@ class Walk {
     return step;
   }
 
-  /** Returns what shows the merge; undefined if only whole versions can be chosen. */
+  /** Prints a conflict. Returns the display of its merge; undefined if only whole versions can be chosen. */
   #show(conflict: Conflict): MergeDisplay | undefined {
     const { reason, assigned } = conflict;
     const [last] = conflict.history;
@@ -203,7 +213,7 @@ class Walk {
     return "next";
   }
 
-  /** Undoes the last decision, and shows its key again before `current`. */
+  /** Undoes the last resolution, and shows its key again before `current`. */
   async #undo(current: Name | undefined): Promise<NextKey> {
     const last = this.#decided.pop();
     if (last === undefined) return "again";
@@ -211,7 +221,8 @@ class Walk {
       await this.inbox.undo(last.name, last.id);
     } catch (error) {
       if (!(error instanceof CliError) || error instanceof ConnectionError) throw error;
-      // After a refusal, earlier decisions may still be undone. After a failure, `u` must go on with this one.
+      // After a server error, keep the resolution so that `u` retries it. After a refusal, drop it so that `u` reaches
+      // the earlier ones.
       if ((error.problem.status ?? 0) >= 500) this.#decided.push(last);
       this.cli.say(`${titleOf(last.name)}: ${problemLine(error.problem)}`);
       return current === undefined ? "next" : "again";

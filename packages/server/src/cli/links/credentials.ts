@@ -1,4 +1,4 @@
-/** Reads what `link add` needs to call another site: the link's token, and that site's authority. */
+/** Reads what `link add` needs to connect to another site: the link's token, and that site's certificate authority. */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { checkTls } from "@kvorum/client/internal/tls";
@@ -13,7 +13,11 @@ export interface LinkTokenOptions {
   readonly linkTokenFile?: string;
 }
 
-/** @throws CliError, which does not repeat the text: it may be a token with a mistake */
+/**
+ * Reads the link's token from the option, a file, stdin or the environment.
+ * @throws CliError if it is invalid. The message does not repeat the text, which may be a real token with a typing
+ * mistake.
+ */
 export async function readLinkToken(cli: Cli, options: LinkTokenOptions): Promise<string> {
   const token = (await textOf(cli, options)).trim();
   if (tokenIdOf(token) !== undefined) return token;
@@ -38,7 +42,10 @@ async function textOf(cli: Cli, { linkToken, linkTokenFile }: LinkTokenOptions):
   return savedText(await readAll(cli.io.stdin));
 }
 
-/** As for `--tls`, `path` may be a folder with `ca.crt`. Returns only certificates, so a key in the file is not sent. */
+/**
+ * Reads the other site's certificate authority. As for `--tls`, `path` may be a directory with `ca.crt`. Only
+ * certificates are returned, so a private key in the file is not sent.
+ */
 export function readCa(path: string): string {
   return reading("--ca", () => {
     const name = statSync(path).isDirectory() ? join(path, "ca.crt") : path;

@@ -1,4 +1,4 @@
-/** The status of links, for people. */
+/** Formats the status of links for the terminal. */
 import type { LinkState, LinkStatus } from "@kvorum/core";
 import { durationText, narrowingText, shownNames } from "@kvorum/core/checks";
 import type { Cli } from "../cli.js";
@@ -6,7 +6,7 @@ import { asTyped } from "../parsing/examples.js";
 import { plural, printable, type Colours } from "../../terminal/output.js";
 import { columns } from "../../terminal/table.js";
 
-/** Reasons are too long for a column, so they follow the table. */
+/** The table of links. The details of their states are too long for a column, so they follow the table. */
 export function linkTable({ colours, invocation }: Cli, links: readonly LinkStatus[]): string {
   const rows = links.map((link) => [
     printable(link.name),
@@ -19,7 +19,10 @@ export function linkTable({ colours, invocation }: Cli, links: readonly LinkStat
   return notes.length === 0 ? table : `${table}\n${notes.join("")}`;
 }
 
-/** Such as `syncing: about 1,200 keys to compare`. It has another site's words, so it must be made printable. */
+/**
+ * A link's state with its details, such as `syncing: about 1,200 keys to compare`. It may contain text from another
+ * site, so the caller must escape it with `printable`.
+ */
 export function stateText(link: LinkStatus): string {
   const [first] = link.failedKeys;
   const details = detailsOf(

@@ -9,7 +9,10 @@ const LINE_MS = 3_000;
 
 export class SyncProgress {
   readonly #bar: ProgressBar;
-  /** The keys that have crossed, over all connections: each counts from zero. */
+  /**
+   * The number of keys replicated so far. It is summed here, because the link's own counters restart at zero with each
+   * connection.
+   */
   #crossed = 0;
   #counted: number | undefined;
   #mostLeft = 0;
@@ -28,17 +31,22 @@ export class SyncProgress {
     const before = this.#counted ?? (syncedAt === null ? 0 : count);
     this.#crossed += count < before ? count : count - before;
     this.#counted = count;
-    // Keys that the other site has already never cross, but they too are progress.
+    // The bar's total is the most work that was ever left. So keys that the other site already has, which are never
+    // sent, count as progress too.
     this.#mostLeft = Math.max(this.#mostLeft, this.#crossed + keysLeft);
     if (state !== "syncing" && state !== "live") return this.tell(stateText(link));
-    // A copy goes on while a member is down, or single keys fail.
+    // Show the reason in place of the bar only if replication is stuck. It may continue although a member is down or
+    // single keys fail.
     if (reason !== null && (count === 0 || keysLeft <= link.failedCount)) return this.tell(stateText(link), "held up");
     if (keysLeft === 0 && (count === 0 || this.#crossed === 0)) return this.tell("comparing the sites");
     const text = `${plural(this.#crossed, "key")} copied${reason === null ? "" : `; ${reason}`}`;
     this.tell(text, "copying", Math.min(0.99, 1 - keysLeft / this.#mostLeft));
   }
 
-  /** A pipe gets a new topic at once, and news of the same topic only after a pause. */
+  /**
+   * Shows one message, as a bar at a terminal if it has a `share`. As a line, a new `topic` is printed at once, and an
+   * update of the same topic only after `LINE_MS`.
+   */
   tell(text: string, topic = text, share?: number): void {
     const isTerminal = this.cli.io.stderr.isTTY === true;
     const percent = share === undefined || isTerminal ? "" : `${Math.floor(share * 100)}%, `;
@@ -50,7 +58,7 @@ export class SyncProgress {
     }
     if (line === this.#last.line || (topic === this.#last.topic && atMs - this.#last.atMs < LINE_MS)) return;
     this.#last = { line, topic, atMs };
-    // A reason gets a line of its own also at a terminal, where the bar would cut it off.
+    // A message without a share gets a line of its own even at a terminal, where the bar would truncate it.
     this.clear();
     this.cli.say(line);
   }

@@ -1,4 +1,4 @@
-/** Follows the status of a link until it has connected, or has carried all earlier writes. */
+/** Polls the status of a link until it has connected, or has replicated all earlier writes. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LinkStatus } from "@kvorum/core";
 import { quote } from "@kvorum/core/checks";
@@ -16,9 +16,14 @@ export interface LinkList {
 }
 
 const LOOK_MS = 200;
-/** A link that another member has just made may be unknown for a few looks. */
+/**
+ * For how many polls a link may be unknown. One that another member has just created may not have reached this node
+ * yet.
+ */
 const UNKNOWN_LOOKS = 5;
-/** Longer than the longest pause between two calls of a link. */
+/**
+ * How many polls to wait for a link to connect. Together they take longer than the longest pause between its attempts.
+ */
 const CONNECTING_LOOKS = 25;
 
 export function listLinks(api: KvorumApi): Promise<LinkList> {
@@ -26,14 +31,14 @@ export function listLinks(api: KvorumApi): Promise<LinkList> {
 }
 
 /**
- * The status a few seconds after a change, at the latest. Until the sites have connected, it says nothing about the
- * result, and the other site may still report `diverged`.
+ * Waits a few seconds at most for a changed link to connect, and returns its status. Until the sites have connected,
+ * the status says nothing about the change's result, and the other site may still report `diverged`.
  */
 export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Promise<LinkStatus> {
   let link = changed;
   for (let looks = 0; looks < CONNECTING_LOOKS && link.via === null && link.state !== "diverged"; looks++) {
     await sleep(LOOK_MS);
-    // The change is made, also if the token may not observe.
+    // Ignore errors: the change has been made, even if the token lacks the permission to see the link's status.
     const found = (await listLinks(api).catch(() => undefined))?.links.find(({ name }) => name === changed.name);
     if (found === undefined) break;
     link = found;
@@ -41,7 +46,11 @@ export async function afterConnecting(api: KvorumApi, changed: LinkStatus): Prom
   return link;
 }
 
-/** Only the cluster's times are compared, since this machine's clock may differ. @throws CliError */
+/**
+ * Waits until the link has replicated all writes from before the call. It compares only times from the cluster, since
+ * this machine's clock may differ.
+ * @throws CliError after the timeout, or if the link is unknown or has diverged
+ */
 export async function waitForSync(
   cli: Cli,
   api: KvorumApi,
@@ -79,7 +88,10 @@ export async function waitForSync(
   }
 }
 
-/** Returns the errors that pass: those of a node that restarts or is busy, and those of its proxy. */
+/**
+ * Polls the links after a pause. A temporary error, from a node that restarts or is busy or from its proxy, is returned
+ * instead of thrown.
+ */
 async function lookAgain(api: KvorumApi): Promise<LinkList | CliError> {
   await sleep(LOOK_MS);
   const { url } = api.http;
@@ -89,7 +101,8 @@ async function lookAgain(api: KvorumApi): Promise<LinkList | CliError> {
     if (!(error instanceof CliError)) throw error;
     const { status = 0 } = error.problem;
     if (!(error instanceof ConnectionError) && status < 500 && status !== 429) throw error;
-    // The client itself moves on only from a node that refuses the connection, not from a silent one.
+    // Fail over explicitly, because the HTTP client does so only for a node that refuses the connection, and not for a
+    // silent one.
     if (error instanceof ConnectionError && !error.isUnconnected) await api.http.moveFrom(url);
     return error;
   }

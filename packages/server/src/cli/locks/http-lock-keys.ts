@@ -1,4 +1,4 @@
-/** The requests of a lock, over HTTP. */
+/** The reads and writes that the client's lock needs, sent over HTTP. */
 import { randomUUID } from "node:crypto";
 import type { LockKeys } from "@kvorum/client/internal";
 import { consistentCommand, entityTag, MERGE_PATCH_TYPE, versionOfTag } from "@kvorum/core/checks";
@@ -10,10 +10,13 @@ import { CliError, failedError, usageError } from "../../terminal/exit.js";
 import type { HttpReply, HttpRequest } from "../../rest-client/messages.js";
 import { tableNamed } from "../../rest-client/table-names.js";
 
-/** A node that is up answers a renewal by its timeout. After a silent one, time must be left to ask another. */
+/**
+ * The idle timeout of a renewal, as a multiple of its timeout. A running node responds by the timeout, and after a
+ * silent one there must be time left to ask another.
+ */
 const SILENCE_PER_TIMEOUT = 1.2;
 
-/** Makes the bucket consistent first, if it is not yet. */
+/** Creates the lock's access to a bucket. It first makes the bucket strongly consistent, if it is not yet. */
 export async function httpLockKeys(api: KvorumApi, bucket: string, closed: AbortSignal): Promise<LockKeys> {
   await makeConsistent(api, bucket);
   const { http, writer } = api;
@@ -26,7 +29,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     ...(ifVersion === undefined ? { "if-none-match": "*" } : { "if-match": entityTag(ifVersion) }),
     ...writing(),
   });
-  // Also leaves a node that may have got the request: a machine that is off refuses no connection.
+  // Sends a request, and fails over to another member even if the node may have received it. That is needed because a
+  // machine that is off refuses no connection, and only stays silent.
   const send = async (request: HttpRequest): Promise<HttpReply> => {
     const { url } = http;
     let reply: HttpReply;
@@ -35,7 +39,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
     } catch (error) {
       closed.throwIfAborted();
       const hasMoved = error instanceof ConnectionError && !error.isUnconnected && (await http.moveFrom(url));
-      // A put could fail its condition because of its own first attempt. The lock tells those apart when it tries again.
+      // A PUT is not repeated here, because it could fail its condition on its own first attempt. The lock detects that
+      // case when it retries.
       if (!hasMoved || request.method === "PUT") throw error;
       return await http.send(request);
     }
@@ -48,7 +53,8 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       return reply.status === 404 ? undefined : { holder: reply.body.toString(), version: versionOf(reply) };
     },
     async put(name, holder, { ifVersion, ttl, timeout }) {
-      // The bucket may have been deleted during the wait. It would take this write as an available one, and then no lock until the key expires.
+      // Check the bucket again, because it may have been deleted during the wait. This write would then recreate it as
+      // eventually consistent, and it could hold no lock until the key expires.
       if (ifVersion === undefined) await makeConsistent(api, bucket);
       const path = keyPath(bucket, name) + (timeout === undefined ? "" : `?timeout=${Math.ceil(timeout)}`);
       const headers = { ...headersOf(ifVersion), "content-type": "text/plain", "kvorum-ttl": String(ttl) };
@@ -71,7 +77,7 @@ export async function httpLockKeys(api: KvorumApi, bucket: string, closed: Abort
       const reply = await send({ method: "DELETE", path: keyPath(bucket, name), headers: headersOf(ifVersion) });
       return expect(reply, 204, 412).status === 204;
     },
-    // A proxy answers 502 or 504 for a node that is down.
+    // 502 and 504 count as temporary, because a proxy sends them for a node that is down.
     isPassing: (error) => error instanceof ConnectionError || [429, 502, 503, 504].includes(statusOf(error)),
     isFinal: (error) => [401, 403].includes(statusOf(error)),
   };
@@ -81,7 +87,10 @@ function statusOf(error: unknown): number {
   return error instanceof CliError ? (error.problem.status ?? 0) : 0;
 }
 
-/** Ends the wait for `work`, and ignores its result. Only for requests that cannot take the lock. */
+/**
+ * Resolves like `work`, but rejects as soon as `signal` aborts. `work` then keeps running unobserved, so use this only
+ * for requests that cannot acquire the lock.
+ */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
   return new Promise((resolve, reject) => {
@@ -93,7 +102,8 @@ export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefin
 }
 
 async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
-  // A token may lack the right to see settings. Then an answer without an ETag tells.
+  // The token may lack the permission to read the settings. If the bucket is then not strongly consistent, `versionOf`
+  // notices that a response has no ETag.
   const config = await api.bucket(bucket).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.problem.status !== 403) throw error;
   });
@@ -110,7 +120,10 @@ async function makeConsistent(api: KvorumApi, bucket: string): Promise<void> {
   });
 }
 
-/** A node that stops refuses requests until its last one has ended, which can take longer than a lock lasts. */
+/**
+ * Whether a stopping node has refused the request without any effect. Another member must then be asked, because that
+ * node refuses requests until its last one has ended, which can take longer than a lock lasts.
+ */
 function isTurnedAway(reply: HttpReply): boolean {
   if (reply.status !== 503) return false;
   const { type, effect } = problemOf(reply);

@@ -1,6 +1,7 @@
 /**
- * A child process and all that it has started. A process group would be simpler, but Node.js makes one only by detaching the
- * command from its terminal. Then it cannot ask for a password, and gets neither Ctrl-C nor Ctrl-Z.
+ * Tracks a child process and all its descendants. A process group would be simpler, but Node.js creates one only by
+ * detaching the command from its terminal. Then the command could not ask for a password, and would get neither Ctrl-C
+ * nor Ctrl-Z.
  */
 import { spawnSync, type ChildProcess } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 interface Running {
   readonly pid: number;
   readonly parent: number;
-  /** Tells it from a later process with the same id. */
+  /** The process's start time, which distinguishes it from a later process with the same id. */
   readonly began: string;
 }
 
@@ -18,9 +19,12 @@ const ENDED_LOOK_MS = 50;
 
 export class ProcessTree {
   #child: ChildProcess | undefined;
-  /** When each descendant began, by its id. */
+  /** The start time of each descendant, by its process id. */
   #descendants = new Map<number, string>();
-  /** Once a parent has ended, as a shell does at Ctrl-C, nothing tells whose its children were. So they are noted before. */
+  /**
+   * Records the descendants periodically. Once a parent has ended, as a shell does at Ctrl-C, the system no longer
+   * shows whose children they were.
+   */
   readonly #looking = setInterval(() => this.#look(), LOOK_MS).unref();
 
   constructor(child: ChildProcess) {
@@ -34,7 +38,7 @@ export class ProcessTree {
       try {
         process.kill(pid, signal);
       } catch {
-        // It has just ended, or is another user's.
+        // The process has just ended, or belongs to another user.
       }
     }
   }
@@ -44,7 +48,7 @@ export class ProcessTree {
     for (this.#look(); this.#descendants.size > 0; this.#look()) await sleep(ENDED_LOOK_MS);
   }
 
-  /** Leaves alone what still runs. */
+  /** Stops tracking, without ending the processes that still run. */
   forget(): void {
     clearInterval(this.#looking);
     this.#child = undefined;
@@ -58,27 +62,27 @@ export class ProcessTree {
     const found = new Set(
       all.filter(({ pid, parent, began }) => parent === root || this.#descendants.get(pid) === began),
     );
-    // The loop also visits what it adds.
+    // Iterating a `Set` also visits the entries that are added meanwhile, so this finds all generations.
     for (const { pid } of found) for (const each of all) if (each.parent === pid) found.add(each);
     this.#descendants = new Map([...found].map(({ pid, began }) => [pid, began]));
   }
 }
 
-/** Many containers have no `ps`. */
+/** Lists the processes from `/proc`, because many Linux containers have no `ps`. */
 function listedInProc(): Running[] {
   return orNone(() => readdirSync("/proc"))
     .filter((name) => /^\d+$/.test(name))
     .flatMap((pid) =>
       orNone(() => {
         const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-        // The program's name, in parentheses, may hold any character.
+        // Split after the last `)`, because the program's name, which stands in parentheses, may contain any character.
         const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
         return fields[0] === "Z" ? [] : [{ pid: Number(pid), parent: Number(fields[1]), began: fields[19] ?? "" }];
       }),
     );
 }
 
-/** Empty on a system without `ps`. */
+/** Lists the processes with `ps`. The list is empty on a system without it. */
 function listedByPs(): Running[] {
   const columns = ["pid", "ppid", "state", "lstart"].flatMap((name) => ["-o", `${name}=`]);
   const { stdout } = spawnSync("ps", ["-A", ...columns], { encoding: "latin1" });

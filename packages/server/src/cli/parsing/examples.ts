@@ -1,4 +1,4 @@
-/** What `--help` of each command shows at its end. */
+/** The examples that `--help` of each command shows at its end. */
 export const examples: Readonly<Record<string, readonly string[]>> = {
   dev: ["kvorum dev                          # three nodes, until Ctrl-C", "kvorum dev --nodes 5 --data ./cluster"],
   start: [
@@ -121,10 +121,15 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
 };
 
 const NAMED = String.raw`(?<![\w./-]|npx )kvorum (?=(?:${Object.keys(examples).join("|")})\b(?!:))`;
-/** An argument in quotation marks is a user's text, and stays as it is. */
+/**
+ * Matches a command's name in a message, or a quoted argument. Quoted arguments are matched only to skip them, because
+ * they are the user's own text.
+ */
 const QUOTED_OR_NAMED = new RegExp(String.raw`(?<= )'[^']*'(?:\\''[^']*')*|${NAMED}`, "g");
 
-/** Texts name commands as `kvorum get`. Returns the text with what the user has to type, such as `npx kvorum get`. */
+/**
+ * Messages name commands as `kvorum get`. This replaces that by what the user has to type, such as `npx kvorum get`.
+ */
 export function asTyped(text: string, invocation: string): string {
   return text.replaceAll(QUOTED_OR_NAMED, (found) => (found.startsWith("'") ? found : `${invocation} `));
 }

@@ -16,7 +16,7 @@ interface Group {
   readonly add: (program: Command, cli: Cli) => Promise<void>;
 }
 
-/** In the order of the help text. */
+/** All commands, grouped by the module that defines them, in the order of the help text. */
 export const groups: readonly Group[] = [
   { commands: ["dev"], add: async (to, cli) => (await import("../commands/dev.js")).addDevCommand(to, cli) },
   {
@@ -103,7 +103,7 @@ export const groups: readonly Group[] = [
   },
 ];
 
-/** Below which heading the help lists each command. All others are below the last one. */
+/** The headings of the help text, each with its commands. Commands that are not listed here appear under `OTHERS`. */
 const headings: Readonly<Record<string, readonly string[]>> = {
   "Nodes:": ["dev", "start", "config"],
   "Data:": [
@@ -133,15 +133,15 @@ const headings: Readonly<Record<string, readonly string[]>> = {
 const OTHERS = "Tools:";
 
 /**
- * `asked`: the command that will run. Only its module is loaded then, because loading all of them takes longer than most
- * commands run.
+ * Builds the command line's parser. If `asked` names the command that will run, only its module is loaded, because
+ * loading all of them takes longer than most commands run.
  */
 export async function buildProgram(cli: Cli, asked?: string): Promise<Command> {
   const program = new Command("kvorum")
     .description("Kvorum: an always-writable, masterless key-value store")
     .version(version);
   const group = groups.find(({ commands }) => commands.includes(asked ?? ""));
-  // The script for completion names all commands.
+  // `completion` needs all modules too, because its script lists all commands.
   for (const { add } of group === undefined || asked === "completion" ? groups : [group]) await add(program, cli);
   program.addHelpText("after", exitCodesHelp);
   program
@@ -175,8 +175,8 @@ function intoStreams(command: Command, cli: Cli): void {
 }
 
 /**
- * The line for a wrong use of the command. Undefined if commander only ended after `--help` or `--version`; empty if it
- * printed the help instead.
+ * The error line for a wrong use of a command. Undefined if commander only ended after `--help` or `--version`; empty
+ * if it printed the help instead.
  */
 export function usageMistake(error: CommanderError, name: string): string | undefined {
   if (error.exitCode === 0) return undefined;

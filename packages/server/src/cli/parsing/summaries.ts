@@ -1,4 +1,7 @@
-/** The line of each command in `kvorum --help`, and the words by which other programs know it. */
+/**
+ * The summary of each command in `kvorum --help`, and the names that other tools have for it, from which a wrong
+ * command gets its suggestion.
+ */
 import { closest } from "@kvorum/core/checks";
 
 export const summaries: Readonly<Record<string, string>> = {
@@ -88,7 +91,7 @@ const otherWords: Readonly<Record<string, string>> = {
   "--version": "version",
 };
 
-/** The command that a person probably meant by a word that is none. */
+/** The command that the user probably meant by an unknown one: by a synonym, or else by the closest spelling. */
 export function meantCommand(word: string): string | undefined {
   const known = Object.entries(otherWords).find(([, words]) => words.split(" ").includes(word.toLowerCase()));
   return known?.[0] ?? closest(word, [...Object.keys(summaries), "help"]);

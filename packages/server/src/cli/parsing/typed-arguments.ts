@@ -1,4 +1,7 @@
-/** Reads the arguments of all commands as people type them, and refuses those that have not arrived whole. */
+/**
+ * Normalizes the arguments of all commands as people type them, and refuses those that were corrupted because they are
+ * not UTF-8.
+ */
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import type { Argument, Command, Option } from "commander";
@@ -8,7 +11,7 @@ import type { Io } from "../../terminal/io.js";
 
 const PATH = /[<[](dir|file|path|place|folder)[>\]]/;
 
-/** Words of a fixed list may have capitals, and paths a `~`. */
+/** Makes a command accept the choices of its options and arguments in any case, and `~` in its paths. */
 export function takeAsTyped(command: Command, { env }: Io): void {
   for (const each of [...command.options, ...command.registeredArguments]) {
     const form = "flags" in each ? each.flags : `<${each.name()}>`;
@@ -23,8 +26,9 @@ function first(target: Option | Argument, tidy: (text: string) => string): void 
 }
 
 /**
- * Node.js turns bytes that are not UTF-8 into U+FFFD, so that two keys would become one. That character may also be meant: only the bytes tell.
- * Where these are unknown, `put` refuses it, and other commands can still reach a key that has it.
+ * Refuses arguments that are not UTF-8. Node.js turns invalid bytes into U+FFFD, so two different keys would become
+ * one. Only the raw bytes show whether the user really typed that character. Where they are unavailable, `put` refuses
+ * it, and other commands can still reach a key that has it.
  * @throws CliError
  */
 export function refuseDamaged(args: readonly string[], io: Io): void {
@@ -39,7 +43,10 @@ export function refuseDamaged(args: readonly string[], io: Io): void {
   );
 }
 
-/** The arguments of this process as Linux got them. Undefined on other systems, and under npx, which has decoded them already. */
+/**
+ * The raw bytes of this process's arguments, from Linux's `/proc`. Undefined on other systems, and under npx, which has
+ * decoded them already.
+ */
 export function argumentBytes(): readonly Buffer[] | undefined {
   if (/^\W?kvorum\b/.test(process.env["npm_lifecycle_script"] ?? "")) return undefined;
   try {

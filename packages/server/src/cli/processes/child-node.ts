@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { CliError, exitCodes, type ExitCode } from "../../terminal/exit.js";
 
-/** Each node on this machine has its ports this far above those of the one before. */
+/** Each node on this machine has its ports this far above those of the previous node. */
 export const PORTS_PER_NODE = 10;
 export const PORT_MAX = 65_535;
 
@@ -19,7 +19,7 @@ export interface ChildNodePlan {
 
 export interface ChildNodeProcess {
   readonly command: string;
-  /** They precede the arguments of the plan. */
+  /** The arguments that come before those of the node's plan, such as the script and `start`. */
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -50,8 +50,8 @@ export class ChildNode {
     this.#child = spawn(node.command, [...node.args, ...plan.args], {
       env: node.env as NodeJS.ProcessEnv,
       stdio: ["pipe", "pipe", "pipe"],
-      // In a process group of its own. Otherwise Ctrl-C would reach the node directly, in addition to what this process
-      // tells it.
+      // The node gets a process group of its own. Otherwise Ctrl-C would reach it directly, in addition to the stop
+      // that this process sends it.
       detached: true,
     });
     this.#child.stdin.on("error", () => undefined);
@@ -78,8 +78,8 @@ export class ChildNode {
   }
 
   /**
-   * Lets the node stop cleanly, if it runs with `--exit-with-parent`. Unlike a signal, this does no harm if the node was
-   * told to stop already, as systemd tells all processes of a service: a second signal would end the node at once.
+   * Stops the node cleanly by closing its stdin, which needs `--exit-with-parent`. A signal is not used, because
+   * systemd may have signalled all processes of the service already, and a second signal would end the node at once.
    */
   stop(): void {
     this.#child.stdin.end();
@@ -91,15 +91,16 @@ export class ChildNode {
 }
 
 /**
- * The members through which the node at `index` joins, of all that one command runs. Before there is a cluster, the first
- * one founds it; afterwards no node does, also if it has lost its folder.
+ * The seeds of the node at `index`, among all nodes that one command runs. Before there is a cluster, the first node
+ * has none, and bootstraps it. Afterwards every node has seeds, so none bootstraps again, even if it has lost its data
+ * directory.
  */
 export function seedsAmong(peers: readonly string[], index: number, isFounded: boolean): readonly string[] {
   if (isFounded) return peers.filter((_, other) => other !== index);
   return index === 0 ? [] : peers.slice(0, 1);
 }
 
-/** Whether the node ended for a reason that another start cannot mend: its arguments, or its data folder. */
+/** Whether the node ended for a reason that a restart cannot fix: its arguments, or its data directory. */
 export function isForGood({ code }: ChildNodeEnd): boolean {
   return code === exitCodes.usage || code === exitCodes.storage;
 }

@@ -2,7 +2,8 @@
  * Finds out when the nodes of `kvorum dev` work as one cluster. Each node already prints `ready` when it accepts
  * requests, possibly before it has found the others.
  */
-// Not the global, nor that of `timers/promises`: a test that starts a cluster may have faked these.
+// `setTimeout` is imported from `node:timers`, because a test that starts a cluster may have faked the global one, and
+// that of `timers/promises`.
 import { setTimeout } from "node:timers";
 import { KvorumApi } from "../../rest-client/api.js";
 import { HttpClient } from "../../rest-client/http-client.js";
@@ -14,7 +15,7 @@ const SILENCE_MS = 5_000;
 
 /**
  * Returns true when the node at each URL considers the cluster settled and can read with a quorum, and false after
- * `patienceMs`. With `env`, the user's later commands know the members.
+ * `patienceMs`. With `env`, it also records the members, so that the user's later commands can fail over.
  */
 export async function untilServing(
   urls: readonly string[],
@@ -50,9 +51,9 @@ async function serves(api: KvorumApi, count: number, env: Io["env"] | undefined)
     const cluster = await api.cluster();
     const { settled, members } = cluster;
     if (!settled || members.filter(({ status }) => status === "up").length < count) return false;
-    // Any key will do: an answer that it has no value also shows that a quorum replied.
+    // Any key will do for the test read: "not found" also shows that a quorum has responded.
     await api.envelope("dev", "ready");
-    // If one of them is stopped later, commands ask the others.
+    // Record the members, so that commands can ask another one if a node is stopped later.
     if (env !== undefined) rememberMembers(env, api.http.url, cluster);
     return true;
   } catch {

@@ -1,4 +1,7 @@
-/** `start --processes`: names, folders, ports and zone of the members that one command runs on one machine (decision 40). */
+/**
+ * `start --processes`: chooses the names, data directories, ports and zone of the members that one command runs on one
+ * machine (decision 40).
+ */
 import { existsSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { formatAddress, type Address } from "../../config/address.js";
@@ -15,18 +18,24 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 export interface ProcessPlan extends ChildNodePlan {
   readonly data: string;
-  /** All settings of the member, as environment variables: other users of the machine can read arguments, but not these. */
+  /**
+   * All settings of the member, as environment variables, because other users of the machine can read a process's
+   * arguments but not its environment.
+   */
   readonly env: Env;
 }
 
-/** Exists in the given folder once all its members have been ready. From then on, none of them founds a cluster. */
+/**
+ * The path of the file that marks the cluster as bootstrapped. It is created once all members have been ready, and from
+ * then on none of them bootstraps a cluster.
+ */
 export function foundedFile(data: string, name: string): string {
   return join(data, `${name}.founded`);
 }
 
 /**
  * The members to run, at least one. `cores` is their number for `--processes auto`.
- * @throws CliError if the folder has members that would not run, or if ports are missing
+ * @throws CliError if the data directory has members that would not run, or if there are not enough ports
  */
 export function processPlans(resolved: ResolvedConfig, env: Env, cores: number): readonly ProcessPlan[] {
   const { config, raw } = resolved;
@@ -45,7 +54,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
   if (members.length === 0) throw usageError(`all members in ${data} have left their cluster: name a new directory`);
   const given = [...raw].filter(([, { origin }]) => origin !== "default");
   const shared = Object.fromEntries(given.map(([name, { value }]) => [name, textOf(value)]));
-  // The machine is one zone, so a key has two replicas here only if there are too few other zones.
+  // By default the machine is one zone, so that a key has two replicas on it only if there are too few other zones.
   const zone = raw.get("zone")?.origin === "default" ? config.name : config.zone;
   const tokens = textOf(raw.get("join-token")?.value)
     .trim()
@@ -80,7 +89,7 @@ export function processPlans(resolved: ResolvedConfig, env: Env, cores: number):
 
 type Settings = Partial<Record<SettingName, string | undefined>>;
 
-/** The settings in which the members differ, for the member at `index`, from 0. */
+/** The settings that differ between the members, for the member at `index`, counted from 0. */
 function memberAt(index: number, { name, http, listen, dynamodb, advertise, httpAdvertise }: NodeConfig, data: string) {
   const own = `${name}-${index + 1}`;
   return {
@@ -97,12 +106,18 @@ function memberAt(index: number, { name, http, listen, dynamodb, advertise, http
 
 const settingVariables = new Set([...settingNames, "config"].map(environmentName));
 
-/** A setting as an environment variable has it. Files also contain numbers, switches and arrays. */
+/**
+ * Converts a setting's value to the text of an environment variable. A value from a config file may also be a number, a
+ * boolean or an array.
+ */
 function textOf(value: unknown): string {
   return Array.isArray(value) ? value.join(",") : String((value ?? "") as string | number | boolean);
 }
 
-/** A member whose folder is here has replicas, so it must run until it has left its cluster. */
+/**
+ * How many members to run. Each member whose data directory is here holds replicas, so it must be included until it has
+ * left its cluster.
+ */
 function countOf(asked: number | undefined, cores: number, data: string, name: string): number {
   const numbers = (existsSync(data) ? readdirSync(data) : []).flatMap((folder) => {
     const number = folder.startsWith(`${name}-`) ? folder.slice(name.length + 1) : "";

@@ -1,4 +1,7 @@
-/** `start --processes`: runs several members as child processes, starts those again that crash, and stops all together (decision 40). */
+/**
+ * `start --processes`: runs several members as child processes, restarts those that crash, and stops them all together
+ * (decision 40).
+ */
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Log } from "@kvorum/core";
@@ -14,16 +17,22 @@ import type { StopRequest } from "../../terminal/stop-request.js";
 
 export interface SupervisorOptions {
   readonly plans: readonly ProcessPlan[];
-  /** Created when all members have been ready. */
+  /** The file that marks the cluster as bootstrapped. The supervisor creates it when all members have been ready. */
   readonly foundedFile: string;
-  /** For what the supervisor itself reports, in the same format as the members' logs. */
+  /** The log for the supervisor's own events, in the same format as the members' logs. */
   readonly log: Log;
-  /** The members' log lines are JSON, with their names. Lines of text get the name in front. */
+  /**
+   * Whether the members log JSON, which includes their names. Otherwise the supervisor puts the member's name before
+   * each line.
+   */
   readonly isJson: boolean;
   readonly stop: StopRequest;
 }
 
-/** The pause before a member is started again. It doubles with each crash, until the member has run for a while. */
+/**
+ * The pause before a crashed member is restarted. It doubles with each crash, and is reset once the member has run for
+ * `STEADY_MS`.
+ */
 const PAUSE_MS = 1_000;
 const PAUSE_MAX_MS = 30_000;
 const STEADY_MS = 60_000;
@@ -32,7 +41,7 @@ export class Supervisor {
   readonly #cli: Cli;
   readonly #options: SupervisorOptions;
   readonly #running = new Map<string, ChildNode>();
-  /** What each member said when it was ready for the first time. */
+  /** The `ready` line of each member that has been ready at least once, by name. */
   readonly #ready = new Map<string, string>();
   #isStopping = false;
 
@@ -45,7 +54,8 @@ export class Supervisor {
   /**
    * Runs until the command is told to stop, or until all members have left their cluster. Returns "done" if all of them
    * stopped cleanly.
-   * @throws CliError if a member did not start, or ended for a reason that another start cannot mend; the others are stopped first
+   * @throws CliError if a member did not start, or ended for a reason that a restart cannot fix; the others are stopped
+   * first
    */
   async run(): Promise<ExitCode> {
     const { plans, stop } = this.#options;
@@ -56,7 +66,7 @@ export class Supervisor {
       this.#isStopping = true;
       const nodes = [...this.#running.values()];
       for (const node of nodes) node.stop();
-      // Without a deadline: only the program that sent the signal knows how long a clean stop may take.
+      // This wait has no deadline, because only the program that sent the signal knows how long a clean stop may take.
       const ends = await Promise.all(nodes.map(({ ended }) => ended));
       areClean = ends.every(({ code }) => code === exitCodes.done);
     }

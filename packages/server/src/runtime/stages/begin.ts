@@ -12,7 +12,10 @@ import type { Apis } from "./apis.js";
 import type { Core } from "./core.js";
 import type { Startup } from "./prepare.js";
 
-/** Resolves when the node serves requests. `built` is {@link NodeInProcess.built}. */
+/**
+ * Starts the node's work, and resolves when it serves requests. The result's `built` resolves later, when the sorted
+ * index is built.
+ */
 export async function beginServing(
   startup: Startup,
   { folder }: Adapters,

@@ -28,7 +28,7 @@ import type { Startup } from "./prepare.js";
 export interface Data {
   readonly folder: DataFolder;
   readonly store: OpenedStorage;
-  /** Undefined with an engine that cannot take snapshots while it runs. */
+  /** The snapshots for backups. Undefined with an engine that cannot take them while it runs. */
   readonly snapshots: FolderSnapshots | undefined;
   /** The secret that all members share, and by which they recognize each other. Undefined if the node has none yet. */
   readonly memberKey: Uint8Array | undefined;

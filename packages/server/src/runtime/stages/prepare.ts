@@ -20,7 +20,7 @@ export interface Startup {
   readonly faults: Faults;
   readonly memory: MemoryPlan;
   readonly openStorage: OpenStorage;
-  /** Undefined if the node runs without TLS. */
+  /** The node's TLS certificates. Undefined if it runs without TLS. */
   readonly certificates: Certificates | undefined;
   /** Hashes, text codecs and validators. They run in this process; `Computing` adds the worker processes. */
   readonly primitives: Primitives;
@@ -30,13 +30,16 @@ export interface Startup {
 }
 
 /**
- * The parts that refer to each other in a circle: the core's `Starter` needs the network, whose events go to the starter. So
- * an early stage reads these fields only in callbacks, and a later stage sets them.
+ * Holds the parts that depend on each other in a circle: the core's `Starter` needs the network, whose events go to the
+ * starter. So an early stage reads these fields only in callbacks, and a later stage sets them.
  */
 export class Late {
-  /** Set before any port is bound, so every callback of the network finds it. */
+  /** The core's starter. It is set before any port is bound, so every callback of the network finds it. */
   starter!: Starter;
-  /** Set once the starter has bootstrapped or joined a cluster, or has loaded its membership from the disk. */
+  /**
+   * The running node. It is set once the starter has bootstrapped or joined a cluster, or has loaded its membership
+   * from the disk.
+   */
   node: Node | undefined;
   /** The HTTP address that the node advertises. It is empty until that port is bound. */
   httpAddress = "";

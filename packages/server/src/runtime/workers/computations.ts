@@ -1,4 +1,4 @@
-/** All that a worker process can compute. */
+/** Lists all computations that a worker process can run. */
 import {
   MERGED_VALUE,
   PARTIES,
@@ -14,7 +14,10 @@ import { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
 import { inboxComputations, QUESTIONS, RACED_EDITS, READING, VIEW } from "../../conflicts/computations.js";
 import { rememberingRepeats } from "./repeats.js";
 
-/** A key takes no other write while one of these runs for it. */
+/**
+ * The computations that are part of a write. Their key takes no other write while one runs, so worker.ts keeps them
+ * apart from other work.
+ */
 export const writeComputations: readonly Computation<unknown, unknown>[] = [
   ...patchComputations,
   MERGE_ITEM,

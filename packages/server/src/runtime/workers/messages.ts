@@ -1,4 +1,4 @@
-/** What a node and its worker process say to each other. */
+/** The messages between a node and its worker process. */
 import type { Outcome } from "@kvorum/core";
 
 /** The only argument of a worker process. */
@@ -9,7 +9,10 @@ export interface Order {
   readonly input: unknown;
 }
 
-/** The first message has the release, which is another one than the node's if its package was replaced meanwhile. */
+/**
+ * A message from a worker: first its release, and then the outcome of each computation, or a bug in one. The release
+ * differs from the node's if the package was replaced while the node ran.
+ */
 export type Report =
   | { readonly version: string }
   | { readonly outcome: Outcome<unknown>; readonly residentBytes: number }

@@ -1,6 +1,7 @@
 /**
- * Lets a worker process answer a repeated write of an item from memory. An attempt of a transaction has five seconds, so
- * one over many large items would otherwise begin its work again and again, and never end.
+ * Caches a worker's results for writes of DynamoDB items, so that a retry need not compute them again. An attempt of a
+ * transaction has five seconds, so one over many large items would otherwise restart its work again and again, and
+ * never finish.
  */
 import { createHash, randomInt } from "node:crypto";
 import { getHeapStatistics } from "node:v8";
@@ -8,15 +9,15 @@ import type { APPLY_WRITE } from "../../dynamodb/model/items/write-function.js";
 
 type Applying = typeof APPLY_WRITE;
 
-/** Of the heap that the node has given this process. */
+/** The share of the worker's heap limit that the cached results may take. */
 const KEPT_SHARE = 1 / 4;
-/** A few transactions. */
+/** The most cached results, which is enough for the items of a few transactions. */
 const KEPT_MAX = 256;
 
 export function rememberingRepeats(applying: Applying): Applying {
   const kept: { readonly digest: string; readonly bytes: number; readonly outcome: ReturnType<Applying["run"]> }[] = [];
   const run: Applying["run"] = (input, primitives) => {
-    // Each part is a JSON object, so they need no separator.
+    // Each part is a JSON object, so the hash needs no separator between them.
     const digest = createHash("sha256")
       .update(input.rules)
       .update(input.given)
@@ -30,7 +31,8 @@ export function rememberingRepeats(applying: Applying): Applying {
       : 2 * outcome.failure.detail.length;
     kept.push({ digest, bytes, outcome });
     const bytesMax = getHeapStatistics().heap_size_limit * KEPT_SHARE;
-    // Attempts come in the same order, so dropping the oldest would always drop the one that is needed next.
+    // Evict at random. A retry asks for its items in the same order, so evicting the oldest would always drop the one
+    // that is needed next.
     while (kept.length > KEPT_MAX || kept.reduce((sum, each) => sum + each.bytes, 0) > bytesMax)
       kept.splice(randomInt(kept.length), 1);
     return outcome;

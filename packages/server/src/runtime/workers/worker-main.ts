@@ -1,4 +1,7 @@
-/** A worker process: computes what its node sends, and ends when the node has gone (decision 80). */
+/**
+ * The main module of a worker process: it runs the computations that its node sends, and ends when the node has gone
+ * (decision 80).
+ */
 import { createPrimitives, mergeText, schemaValidator } from "@kvorum/client/internal";
 import { computedHere, VersionVector, type Computation } from "@kvorum/core";
 import { version } from "../../base/version.js";
@@ -7,7 +10,10 @@ import type { Order, Report } from "./messages.js";
 
 const report = (message: Report): void => void process.send?.(message, () => {});
 
-/** A message keeps the fields of a version vector, but not its class. Inputs have no objects that clients have named. */
+/**
+ * Restores the `VersionVector` instances in an input, because IPC keeps their fields but not their class. Recognizing
+ * them by a field's name is safe, since an input has no objects whose field names come from clients.
+ */
 function revived(input: unknown): unknown {
   if (typeof input !== "object" || input === null || input instanceof Uint8Array) return input;
   if ("lifetimes" in input && Array.isArray(input.lifetimes))
@@ -16,7 +22,8 @@ function revived(input: unknown): unknown {
   return input;
 }
 
-// A terminal and systemd signal all processes of a node, which still finishes its requests then.
+// Ignore these signals. A terminal and systemd send them to all processes of a node, and the node still needs its
+// worker to finish its requests.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
 
 void createPrimitives().then((plain) => {

@@ -1,6 +1,6 @@
 /**
- * Runs computations one after the other in a process of its own, which exists only while it is needed (decision 80).
- * A thread would not do: one that runs out of memory may end its whole process.
+ * Runs computations one after the other in a child process, which exists only while it is needed (decision 80). A
+ * worker thread would not do, because one that runs out of memory may end the node's whole process.
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -26,34 +26,49 @@ interface Task {
   readonly computation: Computation<unknown, unknown>;
   readonly input: unknown;
   readonly weight: number;
-  /** Undefined once it was called. */
+  /** The callback for the outcome. It is set to undefined when it is called, so that it runs only once. */
   done: ((outcome: Outcome<unknown>) => void) | undefined;
 }
 
-/** Work that was given up may go on for so long, because a new process costs time too. */
+/**
+ * How long a cancelled computation may keep running before its process is killed. Starting a new process costs time
+ * too.
+ */
 const GRACE_MS = 1_000;
-/** Many siblings weigh far more than their memory. */
+/**
+ * The most bytes that one task counts for in the queue. A computation's weight estimates its work, and for many
+ * siblings that is far more than their memory.
+ */
 const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
-/** What a process takes beside its heap: Node.js, young objects, and the messages. */
+/**
+ * The memory that a worker process takes in addition to its heap limit: Node.js itself, V8's young generation, and the
+ * messages.
+ */
 const BESIDE_HEAP_BYTES = 80 * 2 ** 20;
 const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 
 export interface Workers {
   readonly offload: Offload;
-  /** The resident memory of the processes after their last work, and the values that wait. */
+  /**
+   * The resident memory of the worker processes after their last computation, plus the inputs that are queued, in
+   * bytes.
+   */
   memoryBytes(): number;
-  /** The resident memory of the processes now. Without `/proc`, it is that after their last work. */
+  /**
+   * The current resident memory of the worker processes. Without `/proc`, it is the value after their last computation.
+   */
   residentBytes(): number;
   /** Ends the processes that have no work. */
   endIdle(): void;
-  /** Ends the processes, and refuses all work that runs or waits. Later work starts a new one. */
+  /** Ends the processes, and fails all computations that are running or queued. Later work starts a new process. */
   endAll(): void;
   close(): void;
 }
 
 /**
- * Keys wait for their patches and updates, so these never wait for other work, such as a long view of a conflict. The
- * second process starts only when both kinds of work meet, and if the node has the memory for two full ones.
+ * Creates up to two worker processes. A patch or an update blocks further writes of its key, so it should not queue
+ * behind other work, such as rendering a large conflict. The second process therefore starts when both kinds of work
+ * meet, provided that the node has the memory for two full ones.
  */
 export function createWorkers(options: WorkerOptions): Workers {
   const both = [new Worker(options), new Worker(options)] as const;
@@ -79,7 +94,10 @@ function kindOf(computation: Task["computation"]): "writes" | "others" {
   return writeComputations.includes(computation) ? "writes" : "others";
 }
 
-/** A small patch of a large document shows its cost only here. Views follow a read or a write that was admitted already. */
+/**
+ * Whether the memory gauge may refuse this computation. That applies to patches and updates, because a small patch of a
+ * large document shows its cost only here. The others belong to a read or a write that was admitted already.
+ */
 function isRefusable(computation: Task["computation"]): boolean {
   return kindOf(computation) === "writes" && !recordComputations.includes(computation);
 }
@@ -92,7 +110,7 @@ class Worker {
   #child: ChildProcess | undefined;
   #isReady = false;
   #isClosed = false;
-  /** After a failed start, work runs on the main thread until then. */
+  /** If a worker process fails to start, computations run on the main thread until this time. */
   #startsFromMs = -Infinity;
   #cancelTimer = (): void => {};
 
@@ -141,7 +159,7 @@ class Worker {
     this.giveUp(GIVEN_UP);
   }
 
-  /** Ends the process, and all its tasks with this outcome. */
+  /** Ends the process, and completes its running task and all queued ones with this outcome. */
   giveUp(outcome: Outcome<never>): void {
     for (const task of this.#waiting) answer(task, outcome);
     this.#waiting.clear();
@@ -166,7 +184,7 @@ class Worker {
     if (child === undefined)
       return void paced(() => computedHere(primitives, computation, input)).then((outcome) => this.#finish(outcome));
     this.#after(limits.workerTimeoutMs, () => this.#end(this.#tooLarge(`${limits.workerTimeoutMs / 1000} seconds`)));
-    // If the process has gone, its exit tells.
+    // The callback ignores errors, because the `exit` event reports a process that has gone.
     child.send({ name: computation.name, input } satisfies Order, () => {});
   }
 
@@ -174,7 +192,8 @@ class Worker {
     const { program } = this.options;
     try {
       if (!existsSync(program)) throw new Error(`${program.href} is missing`);
-      // Without the flags and the environment of the program, it neither loads the modules that these name nor gets tokens.
+      // The worker gets neither the program's flags nor its environment, so it loads no modules that these name, and
+      // sees no tokens.
       const child = fork(program, [WORKER_ARGUMENT], {
         execArgv: [`--max-old-space-size=${this.#heapMiB}`, ...(this.#isSmall ? ["--max-semi-space-size=4"] : [])],
         env: { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] },
@@ -185,7 +204,7 @@ class Worker {
       child.on("message", (report: Report) => this.#child === child && this.#take(report));
       child.on("error", ({ message }) => this.#child === child && this.#lost(message));
       child.on("exit", (code, signal) => this.#child === child && this.#lost(signal ?? `exit code ${code}`));
-      // A request keeps the node's process alive, and an idle worker must not.
+      // An idle worker must not keep the node's process alive. A request that waits for the worker does that by itself.
       child.unref();
       child.channel?.unref();
       this.#after(limits.workerTimeoutMs, () => this.#lost("it is not responding"));
@@ -213,7 +232,7 @@ class Worker {
       this.#startsFromMs = clock.monotonicMs() + limits.workerIdleMs;
     }
     const heap = this.#isSmall ? `the ${this.#heapMiB} MB that this node's --memory allows` : `${this.#heapMiB} MB`;
-    // V8 ends a process with one of these when its heap is full.
+    // V8 ends a process with one of these signals when its heap is full.
     this.#end(why === "SIGABRT" || why === "SIGTRAP" ? this.#tooLarge(heap) : GIVEN_UP);
   }
 
@@ -222,7 +241,7 @@ class Worker {
     return fail("too-large", `the ${this.#running?.computation.name} needs more than ${limit} for this key; ${advice}`);
   }
 
-  /** Ends the process, and its task with this outcome. */
+  /** Ends the process, and completes its running task with this outcome. */
   #end(outcome: Outcome<never>): void {
     if (this.#child?.pid !== undefined) this.#child.kill("SIGKILL");
     this.#child = undefined;
