@@ -10,18 +10,27 @@ import { performance } from "node:perf_hooks";
 import { setImmediate } from "node:timers";
 import { limits, type Failure } from "@kvorum/core";
 
-/** For `listen`, in place of Node's 511. A client that finds the backlog full tries again only after a second. The system may lower it. */
+/**
+ * The accept backlog for `listen`, in place of Node's default of 511. A client that finds the backlog full retries only
+ * after a second. The operating system may lower the number.
+ */
 export const LISTEN_BACKLOG = limits.httpConnectionsMax;
 
-/** The number of connections whose requests begin in one turn. A larger number would save no more messages to members. */
+/**
+ * The number of connections whose requests may begin in one turn of the event loop. Requests of one turn share their
+ * messages to other members, but a larger number would save no further ones.
+ */
 export const BEGUN_IN_A_TURN = 16;
-/** Refusals have their own number, so that clients which retry at once cannot displace all useful work. */
+/**
+ * The number of late requests that are refused in one turn. Refusals have a quota of their own, so that clients which
+ * retry at once cannot displace all useful work.
+ */
 const REFUSED_IN_A_TURN = 48;
-/** A stream of new connections holds requests back for at most this long. */
+/** A continuous stream of new connections holds waiting requests back for at most this long. */
 const ACCEPTING_MS = 250;
-/** Accepting that takes longer than this also holds back the requests of members. */
+/** If accepting connections has gone on for longer than this, the requests of other members are held back too. */
 const CROWDED_MS = 10;
-/** A shorter wait is no sign of overload. */
+/** A wait up to this long is not taken as a sign of overload. */
 const BRIEF_MS = 100;
 
 export const WAITED_TOO_LONG = {
@@ -31,21 +40,24 @@ export const WAITED_TOO_LONG = {
   retryAfterMs: 1_000,
 } as const satisfies Failure;
 
-/** A request that has used up half of its time would probably time out after its work was done. */
+/**
+ * Whether a request has waited so long that it is refused. One that has used up half of its timeout would probably time
+ * out after its work was done.
+ */
 export function isTooLate(waitedMs: number, timeoutMs: number): boolean {
   return waitedMs > BRIEF_MS && waitedMs > timeoutMs / 2;
 }
 
-/** What one connection has sent. */
+/** An entry of the queue: the request or requests that one connection has sent, and that have not begun yet. */
 export interface Waiter {
-  /** Whether {@link proceed} would only refuse it. */
+  /** Whether the request has waited too long, so that {@link proceed} would only refuse it. */
   isLate(): boolean;
-  /** Begins it or refuses it. Must not throw. */
+  /** Begins the request, or refuses it if it is late. Must not throw. */
   proceed(): void;
 }
 
 class RequestQueue {
-  /** Changes at the end of each turn in which the queue was used. */
+  /** A counter that rises at the end of each turn of the event loop in which the queue was used. */
   turn = 0;
   /** Counts the connections that were accepted, and the requests that have begun after waiting here. */
   taken = 0;
@@ -55,24 +67,28 @@ class RequestQueue {
   #places = BEGUN_IN_A_TURN;
   #hasAccepted = false;
   #acceptingSinceMs: number | undefined;
-  /** Since when connections or requests have been waiting without a break. */
+  /** Since when there have been connections or requests waiting at all times. Undefined while none waits. */
   #busySinceMs: number | undefined;
   #endComes = false;
 
   /**
-   * Whether a client that closes its connection before its request begins has probably given up. The request's own wait
-   * does not tell, because the system does not say how long it was in the backlog.
+   * Whether the queue has been busy for so long that a client which closes its connection before its request begins has
+   * probably given up. The request's own wait does not show that, because the operating system does not say how long
+   * the connection was in its backlog.
    */
   get isBehind(): boolean {
     return this.#busySinceMs !== undefined && performance.now() - this.#busySinceMs > BRIEF_MS;
   }
 
-  /** Whether connections have been waiting to be accepted for more than a moment. */
+  /** Whether connections have been waiting to be accepted for longer than {@link CROWDED_MS}. */
   get isCrowded(): boolean {
     return this.#acceptingSinceMs !== undefined && performance.now() - this.#acceptingSinceMs > CROWDED_MS;
   }
 
-  /** Listens for a server's connections. Only a turn without one shows that no further connection waits. */
+  /**
+   * The listener for a server's `connection` event. It holds requests back, because only a turn without a new
+   * connection shows that no further one is waiting to be accepted.
+   */
   readonly accepted = (): void => {
     this.taken++;
     this.#hasAccepted = true;
@@ -82,7 +98,10 @@ class RequestQueue {
     this.#awaitEnd();
   };
 
-  /** Takes one of this turn's places. If it returns false, the caller must {@link add} its request. */
+  /**
+   * Tries to begin a request at once, within this turn's quota. If it returns false, the caller must {@link add} the
+   * request to the queue.
+   */
   pass(): boolean {
     if (this.#places === 0 || this.#waiting.size > 0) return false;
     this.#places--;
@@ -96,12 +115,15 @@ class RequestQueue {
     this.#awaitEnd();
   }
 
-  /** Returns whether it was waiting. */
+  /** Takes a request out of the queue. Returns whether it was still waiting. */
   remove(waiter: Waiter): boolean {
     return this.#waiting.delete(waiter) || this.#late.delete(waiter);
   }
 
-  /** For other work that would make the turns long. */
+  /**
+   * Runs `step` now, or, while connections are being accepted, once that has ended. It is for other work that would
+   * make the turns long.
+   */
   afterAccepting(step: () => void): void {
     if (this.#acceptingSinceMs === undefined) step();
     else this.#afterAccepting.push(step);
@@ -147,5 +169,5 @@ class RequestQueue {
   }
 }
 
-/** All ports and nodes of a process share it, as they share the event loop. */
+/** The queue that all ports and nodes of a process share, because they share its event loop. */
 export const requestQueue = new RequestQueue();

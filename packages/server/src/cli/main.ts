@@ -77,7 +77,7 @@ export async function run(args: readonly string[], io: Io, provided: Services = 
 
 interface End {
   readonly exit: ExitCode;
-  /** The line for stderr; empty if there is none. */
+  /** The message for stderr; empty if there is none. */
   readonly line: string;
   readonly problem?: Problem;
 }
@@ -131,7 +131,9 @@ function commandName(program: Command, args: readonly string[]): string {
   return command === undefined ? "kvorum" : `kvorum ${command.name()}`;
 }
 
-/** Searches the raw arguments, because the parsed ones may not exist: the error may be in the arguments. */
+/**
+ * Whether `--json` was given. It searches the raw arguments, because after an error in them there are no parsed ones.
+ */
 function wantsJson(args: readonly string[]): boolean {
   const end = args.indexOf("--");
   return (end < 0 ? args : args.slice(0, end)).includes("--json");

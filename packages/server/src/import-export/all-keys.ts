@@ -4,7 +4,10 @@ import { limits } from "@kvorum/core/checks";
 import type { KvorumApi } from "../rest-client/api.js";
 import type { BulkBucket } from "./store.js";
 
-/** @throws CliError if a page cannot be read: the keys that were returned before are then not the whole list. */
+/**
+ * Yields the keys with this prefix.
+ * @throws CliError if a page cannot be read. The keys that were yielded before are then not the whole list.
+ */
 export async function* allKeys(
   api: KvorumApi,
   bucket: Pick<BulkBucket, "name" | "isOrdered">,

@@ -158,7 +158,8 @@ class Importer {
   ) {}
 
   /**
-   * @throws Error if the cluster cannot be reached: this ends the import, because all further entries would fail as
+   * Stores one entry, and records in the summary if that fails.
+   * @throws Error if the cluster cannot be reached. That ends the import, because all further entries would fail as
    * well.
    */
   async store(entry: ImportEntry): Promise<void> {

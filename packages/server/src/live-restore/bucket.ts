@@ -99,7 +99,7 @@ function bulkBucketOf({ bucket: name, isConsistent, settings }: Described): Bulk
 }
 
 function entryOf({ key, sort, versions }: Stored, { settings }: Described): ImportEntry {
-  // A value that never expires must say so, or it would get the bucket's TTL.
+  // A value that never expires gets an explicit `null`, or it would get the bucket's TTL.
   const never = settings["ttl"] === null ? undefined : null;
   const [first, ...later] = versions.map(({ value: text, encoding, contentType, expires = never, history }) => {
     const value = Buffer.from(text, encoding);

@@ -33,7 +33,9 @@ export interface SettingChange {
 export interface Plan extends Counts {
   /** The number of values in the backup that have expired since it was taken. They are not restored. */
   readonly expired: number;
-  /** The keys to write whose value is in conflict with a delete in the backup. They are restored without the delete. */
+  /**
+   * The keys to restore whose value is in conflict with a delete in the backup. They are restored without that delete.
+   */
   readonly raced: readonly ConflictView[];
   readonly settings: readonly SettingChange[];
   /**

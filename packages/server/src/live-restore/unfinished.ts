@@ -10,7 +10,7 @@ import { persistently, type Collection } from "./collection.js";
 const note = z.object({
   /** The name of the bucket or table in the backup. */
   source: z.string(),
-  /** The backup's name and cluster. */
+  /** The name of the backup. `cluster` is the id of the cluster that it was taken from. */
   backup: z.string(),
   cluster: z.string(),
   /**

@@ -19,7 +19,7 @@ export function jsonOf(reply: HttpReply): Record<string, unknown> {
     const found: unknown = JSON.parse(reply.body.toString("utf8"));
     if (typeof found === "object" && found !== null && !Array.isArray(found)) return found as Record<string, unknown>;
   } catch {
-    // Falls through to the error below.
+    // Invalid JSON gets the same error as JSON that is not an object, below.
   }
   const start = reply.body.toString("utf8", 0, 80);
   throw failedError("not-kvorum", "Not a Kvorum node", `the response is not a JSON object: ${JSON.stringify(start)}`);

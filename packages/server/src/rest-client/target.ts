@@ -24,7 +24,7 @@ function parseUrl(text: string): URL {
     const url = new URL(text.includes("://") ? text : `http://${text}`);
     if ((url.protocol === "http:" || url.protocol === "https:") && url.search === "" && url.hash === "") return url;
   } catch {
-    // Falls through to the error below.
+    // An unparsable text gets the same error as any other invalid URL, below.
   }
   throw usageError(`${JSON.stringify(text)} is not a node's URL; give one such as http://127.0.0.1:7400`);
 }

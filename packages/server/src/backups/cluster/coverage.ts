@@ -34,7 +34,7 @@ export function isAtLeast(state: State, other: State): boolean {
   return states.indexOf(state) >= states.indexOf(other);
 }
 
-/** Whether a backup in this state restores each transaction whole, and each write that a majority acknowledged. */
+/** Whether a backup with this rating restores each transaction whole, and each write that a majority acknowledged. */
 export function isGood(state: State): boolean {
   return isAtLeast(state, "partial");
 }

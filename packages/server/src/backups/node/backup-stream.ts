@@ -33,7 +33,7 @@ export const HELD_BYTES = 8;
 export const READ_BYTES = 256 * 1024;
 
 export interface BackupFile {
-  /** The file's path below the backup's folder, with slashes. */
+  /** The file's path in the data directory, with slashes, such as `log/MANIFEST`. */
   readonly name: string;
   readonly path: string;
   readonly bytes: number;

@@ -51,7 +51,7 @@ function isOfDisk(error: unknown): boolean {
 interface Received {
   readonly format: Buffer;
   readonly files: number;
-  /** The size of the log's files together. */
+  /** The total size of the log's files. */
   readonly bytes: number;
 }
 

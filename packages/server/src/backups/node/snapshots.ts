@@ -98,7 +98,7 @@ export class FolderSnapshots implements Snapshots {
       // Checking the member's identity in the snapshot rebuilds the index of all keys. That costs too much for an
       // incremental backup, so only full backups do it.
       const checksIdentity = (held?.have.length ?? 0) + (held?.pieces?.length ?? 0) === 0;
-      // The snapshot consists of hard links. A copy of the open segments could take the last free space of the disk.
+      // The snapshot consists of hard links, because a copy of the open segments could take the disk's last free space.
       if (cut === undefined) this.cuts.keep(OWN_CUT, this.snapshotOfLog());
       const lengths = await this.cuts.move(cut ?? OWN_CUT, folder, { checksIdentity });
       const files = await filesOf(folder, lengths);

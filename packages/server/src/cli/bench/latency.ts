@@ -13,7 +13,7 @@ export interface LatencySummary {
 }
 
 const NS_PER_MS = 1e6;
-/** One hour. Longer latencies are recorded as one hour. */
+/** The highest latency that the histogram holds: one hour. Longer ones are recorded as one hour. */
 const HIGHEST_NS = 3_600_000 * NS_PER_MS;
 
 export class Latencies {

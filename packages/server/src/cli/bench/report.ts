@@ -9,7 +9,8 @@ export interface BenchReport extends LoadResult {
   readonly workload: WorkloadName;
   readonly bucket: string;
   /**
-   * How the bucket handles conflicts. Null if only peer addresses were given, because the peer protocol does not say.
+   * How the bucket handles conflicts. Null if only peer addresses were given, because the peer protocol does not report
+   * that setting.
    */
   readonly conflicts: BucketConflicts | null;
   /** Set only for a strongly consistent bucket. */

@@ -25,7 +25,7 @@ export function indexChanges(isLocal: boolean): (text: string, earlier?: readonl
 
 /** The JSON Merge Patch of a bucket's indexes that makes these changes. */
 export function indexesPatch(changes: readonly IndexChange[]): object {
-  // Removals come first, so that one command can turn a local index into another kind.
+  // Removals come first, so that one command can replace a local index by a global one of the same name.
   const ordered = changes.toSorted(([, a], [, b]) => Number(a !== undefined) - Number(b !== undefined));
   return Object.fromEntries(ordered.map(([name, index]) => [name, index ? { local: null, ...index } : null]));
 }

@@ -134,7 +134,7 @@ function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {
 }
 
 function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): string {
-  // The note comes last, so that scripts find the other columns in their usual places.
+  // The column `note` comes last, so that scripts find the other columns in their usual places.
   const hasNotes = members.some(({ slow }) => slow === true);
   const rows = members.map((member) => [
     printable(member.name),

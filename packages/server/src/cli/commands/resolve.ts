@@ -218,7 +218,10 @@ async function shownOf(cli: Cli, envelope: Envelope, options: ResolveOptions): P
   });
 }
 
-/** `stands`: there is only one value and nothing else was chosen, so nothing is written. Deletes follow the values. */
+/**
+ * Turns the options into the user's choice, and confirms it at a terminal. `stands` means that the key has only one
+ * value and nothing else was chosen, so nothing is written. A concurrent delete has the index after the last value.
+ */
 async function chosen(
   cli: Cli,
   envelope: Envelope,

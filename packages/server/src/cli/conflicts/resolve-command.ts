@@ -36,7 +36,8 @@ export function keyCommand(
   ways: readonly string[],
   client: ClientOptions,
 ): string {
-  // A shell would drop the NUL, and the command would change another key.
+  // No command is suggested for a key with a NUL character: a shell would drop it, and the command would change another
+  // key.
   if ((key + sort).includes("\0")) return "# no argument can hold the NUL in this key: use the console";
   const options = [...ways, sort === "" ? "" : `--sort ${quoted(sort)}`, ...nodeOptions(client)];
   return [cli.command(name), ...options, operands(bucket, key)].filter((part) => part !== "").join(" ");

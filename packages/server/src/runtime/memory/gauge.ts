@@ -9,48 +9,73 @@ import type { OwnMemory } from "./resident.js";
 
 const MIB = 1024 * 1024;
 
-/** Node.js and one worker alone need nearly so much. Below it, no large request would ever be admitted. */
+/**
+ * A lower limit is treated as this one. Node.js and one worker alone need nearly this much, so no large request would
+ * ever be admitted below it.
+ */
 const LIMIT_BYTES_MIN = 256 * MIB;
-/** The margin below the limit, in which the memory counts as near it. */
+/**
+ * The *margin*: a share of the limit, up to a maximum. Memory use within one margin of the limit counts as near it, and
+ * the thresholds below are multiples of the margin.
+ */
 const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
-/** How many margins are left when each step begins. */
+/**
+ * The thresholds of the gauge's reactions, as the number of margins that are still free when each begins: collecting
+ * garbage, counting as near the limit, freeing caches, refusing new keys (`full`), refusing large requests, refusing
+ * even the reserve of keys (`exhausted`), and ending the worker processes.
+ */
 const LEFT = { collect: 1.3, near: 1, free: 0.7, full: 0.55, refuse: 0.4, exhausted: 0.3, endWorkers: 0.15 } as const;
 /**
- * A growing table of the index needs a larger block than the one that it frees. So a part of what the allocator has kept
- * may be of no use for new keys. That part is assumed to be at most this share of the memory in use.
+ * A growing hash table of the key index needs a larger block than the one that it frees. So a part of the freed memory
+ * that the allocator has kept may be of no use for new keys. That part is assumed to be at most this share of the
+ * memory in use.
  */
 const FRAGMENTS_SHARE = 1 / 4;
 /**
- * A collection that only serves to tell whether the memory is full waits this long after the last one, and at least so
- * many times as long as that one took.
+ * A garbage collection that only serves to find out whether the memory is full waits at least `ms` after the last one,
+ * and at least `times` as long as that one took.
  */
 const JUDGE_AGAIN = { ms: 2_000, times: 30 } as const;
-/** While the memory stays full, it is judged again after this time. */
+/** While the memory stays full, a garbage collection checks that again after this time. */
 const FULL_AGAIN_MS = 10_000;
 /** The time between two readings of the limit, which changes when a container is resized. */
 const LIMIT_AGAIN_MS = 5_000;
 /**
- * A worker cannot use what the node's allocator has kept. So this much counts for the workers even while none runs, as far as
- * the limit is above its minimum. A few requests leave the share `spare` of it unused.
+ * The memory that is set aside for the worker processes even while none runs, because a worker cannot reuse what the
+ * node's allocator has kept. It is at most `bytes`, and at most `shareAboveMin` of the limit above its minimum. The
+ * admission of {@link FEW_REQUESTS} leaves the share `spare` of it untouched.
  */
 const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3, spare: 0.5 } as const;
-/** Parsed, copied and sent to the replicas, a request takes about so many times its size. Two thirds of it are buffers. */
+/**
+ * The memory cost of a request: parsed, copied and sent to the replicas, it takes about `times` its size, of which the
+ * share `buffers` is in buffers.
+ */
 const COST = { times: 6, buffers: 2 / 3 } as const;
 /**
- * The cost that is admitted at once while only the allocator's kept memory puts the node near its limit. It must cover
- * one patch of the largest document, which asks at each of its steps, or that would be refused for ever.
+ * The total cost of the requests that are still admitted when the node is near its limit only because the allocator has
+ * kept freed memory. It must cover one patch of the largest document, which asks for admission at each of its steps, or
+ * that patch would be refused forever.
  */
 const FEW_REQUESTS = { margins: 0.15, bytesMin: 48 * MIB } as const;
-/** After this time, the measurement is taken to include the cost of an admitted request. */
+/** How long the cost of an admitted request stays reserved. After that, the measurement is taken to include it. */
 const RESERVED_MS = 250;
-/** The time between measurements while no large request comes, and for `BUSY_MS` after one. */
+/**
+ * The time between measurements: `calm` normally, and `busy` when memory is getting short, as during the `BUSY_MS`
+ * after a large request.
+ */
 const LOOK_MS = { calm: 500, busy: 20 } as const;
 const BUSY_MS = 2_000;
-/** Memory is freed again when it has grown by so many margins: near the limit, and before that. */
+/**
+ * Garbage is collected again when the memory has grown by this many margins since its lowest point: `near` the limit,
+ * and `before` that.
+ */
 const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
-/** Refusals alone cause one collection in this time. */
+/** The least time between a garbage collection and the next one that a request causes because it does not fit. */
 const FREE_AGAIN_MS = 1_000;
-/** Reports show a shortage for so long after the last refusal, because the memory rises and falls within a second. */
+/**
+ * Reports show a shortage for this long after the last refusal, because the memory in use rises and falls within a
+ * second.
+ */
 const SHOWN_MS = 60_000;
 
 export interface GaugeOptions {
@@ -69,7 +94,7 @@ export interface GaugeOptions {
 }
 
 interface Reading extends OwnMemory {
-  /** With the workers. */
+  /** The resident memory of the node and its worker processes together. */
   readonly totalBytes: number;
   readonly atMs: number;
 }
@@ -82,9 +107,9 @@ export class Gauge implements MemoryGauge {
   /** When a collection last decided whether the memory is full, how long it took, and how much was in use after it. */
   #judged = { atMs: -Infinity, tookMs: 0, liveBytes: 0 };
   #admittedAtMs = -Infinity;
-  /** The lowest values since memory was last freed. */
+  /** The lowest readings since the last garbage collection, against which growth is measured. */
   #lowest = { totalBytes: 0, bufferBytes: 0 };
-  /** The size of the requests since the last reading. */
+  /** The total size of the large requests that have asked for admission since the last reading. */
   #unmeasuredBytes = 0;
   /** The cost of the requests that were admitted near the limit since `#reservedAtMs`. */
   #reservedBytes = 0;
@@ -102,7 +127,7 @@ export class Gauge implements MemoryGauge {
     this.#limitReadAtMs = this.#now.atMs;
   }
 
-  /** The limit as it was last read. */
+  /** The memory limit of the container or machine, as it was last read. */
   get availableBytes(): number {
     return this.#availableBytes;
   }
@@ -139,7 +164,10 @@ export class Gauge implements MemoryGauge {
     return isFull ? Fullness.full : Fullness.room;
   }
 
-  /** Memory that the allocator has kept does not count here, or a node would seem short for ever after one flood. */
+  /**
+   * Whether memory is really short, or a request was refused just now. Freed memory that the allocator has kept does
+   * not count, or a node would seem short forever after one flood of large requests.
+   */
   get isNear(): boolean {
     const { atMs, reusableBytes } = this.#now;
     return this.#isBeyond(LEFT.near, -reusableBytes) || atMs - this.#refusedAtMs < BUSY_MS;
@@ -149,7 +177,7 @@ export class Gauge implements MemoryGauge {
     return this.#now.atMs - this.#askedAtMs < BUSY_MS;
   }
 
-  /** Measures from now on. The returned function ends that. */
+  /** Starts the periodic measurements. The returned function stops them. */
   watch(): () => void {
     this.#look();
     return () => this.#cancel();
@@ -177,8 +205,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Without this, a client that sends large requests one after the other would be refused for the memory of those that
-   * have ended. What they have left behind shows in the next measurement, which is therefore due at once.
+   * Drops the reserved cost of requests that have ended. Otherwise a client that sends large requests one after the
+   * other would be refused because of its earlier ones. What those have left behind shows in the next measurement,
+   * which is therefore made due at once.
    */
   releaseReserved(): void {
     if (this.#reservedBytes === 0) return;
@@ -192,8 +221,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * The allocator never returns what it has kept, so after a flood that alone can hold a node beyond the point of refusal.
-   * Such a node still admits a few requests at a time, until the point at which it would end its workers.
+   * Whether requests with this total cost may run. The allocator never returns the freed memory that it has kept, so
+   * after a flood that memory alone can hold a node beyond the threshold for refusals. Such a node still admits a few
+   * requests at a time, up to the threshold at which it would end its workers.
    */
   #fits(costBytes: number): boolean {
     const { reusableBytes } = this.#now;
@@ -240,8 +270,9 @@ export class Gauge implements MemoryGauge {
   }
 
   /**
-   * Growing buffers count even while the resident memory stays the same. They fill what the allocator has kept, and if
-   * they were collected only after that, each round would take a little more from the system.
+   * Takes a reading, and frees memory if that is due. Growth of the buffers counts even while the resident memory stays
+   * the same: they first fill what the allocator has kept, and if they were collected only after that, each round would
+   * take a little more from the system.
    */
   #measure(): void {
     const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
@@ -253,7 +284,7 @@ export class Gauge implements MemoryGauge {
     const isDue = this.#isBeyond(LEFT.near)
       ? growth >= GROWTH.near
       : growth >= GROWTH.before && this.#isBusy && this.#isBeyond(LEFT.collect);
-    // Without new requests, V8 may keep garbage for long.
+    // Near the limit, also collect from time to time, because V8 may keep garbage for long when no new requests arrive.
     const isStale = atMs - this.#freedAtMs >= SHOWN_MS && this.isNear;
     if (this.#isJudgementDue) this.#judge();
     else if (isDue || isStale) this.#free(this.#isBeyond(LEFT.free));
@@ -287,7 +318,10 @@ export class Gauge implements MemoryGauge {
     keys?.update(this.#fullness);
   }
 
-  /** With `isAll`, it also frees what takes time to rebuild: idle workers, caches, and the heap's empty pages. */
+  /**
+   * Collects garbage. With `isAll`, it also frees what takes time to rebuild: idle workers, caches, and the heap's
+   * empty pages.
+   */
   #free(isAll: boolean, collectGarbage = this.#options.collectGarbage): void {
     const { workers, emptyCaches } = this.#options;
     if (isAll) {
@@ -306,7 +340,7 @@ export class Gauge implements MemoryGauge {
     return { ...own, totalBytes: own.residentBytes + workers.residentBytes(), atMs: clock.monotonicMs() };
   }
 
-  /** Whether fewer than so many margins would be left with `moreBytes` in use. */
+  /** Whether less than this many margins of memory would be free, if `moreBytes` were in use in addition. */
   #isBeyond(margins: number, moreBytes = 0, workerBytes = this.#workerBytes): boolean {
     const { totalBytes, residentBytes } = this.#now;
     const usedBytes = Math.max(totalBytes, residentBytes + workerBytes);

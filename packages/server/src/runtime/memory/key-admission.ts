@@ -43,7 +43,7 @@ export class KeyAdmission implements KeyRoom {
     if (this.#fullness !== Fullness.room) this.#addFreeSlots(1);
   }
 
-  /** Takes the gauge's verdict. */
+  /** Sets how full the gauge has found the memory, and reports a change as a fault or in the log. */
   update(fullness: Fullness): void {
     const hadRoom = this.#fullness === Fullness.room;
     const hasRoom = fullness === Fullness.room;

@@ -2,14 +2,17 @@
 import { readFileSync } from "node:fs";
 import { memoryUsage } from "../../base/memory-usage.js";
 
-/** Mapped files count up to the size of Node.js itself. The rest is LMDB's file, whose pages the system can drop. */
+/**
+ * The most memory in mapped files that is counted, which is about the size of Node.js itself. Anything beyond it is
+ * LMDB's file, whose pages the system can drop.
+ */
 const FILES_KIB_MAX = 64 * 1024;
-/** What Node.js takes beside its heap and its buffers. */
+/** The memory that Node.js takes in addition to its heap and its buffers. */
 const NODE_BYTES = 96 * 1024 * 1024;
 
 /**
- * In bytes. A worker's mapped files do not count, because they are the pages of Node.js that its node has too. Undefined
- * if the system has no `/proc`, or the process has ended.
+ * The resident memory of this process or of a worker, in bytes. A worker's mapped files do not count, because they are
+ * the pages of Node.js that it shares with its node. Undefined if the system has no `/proc`, or the process has ended.
  */
 export function residentBytesOf(pid: number | "self"): number | undefined {
   try {
@@ -25,7 +28,7 @@ export function residentBytesOf(pid: number | "self"): number | undefined {
 
 export interface OwnMemory {
   readonly residentBytes: number;
-  /** All buffers, with those that are garbage. */
+  /** The size of all buffers, including those that are garbage but not yet collected. */
   readonly bufferBytes: number;
   /** An estimate of the resident memory that the allocator has kept from freed buffers, and gives to new ones. */
   readonly reusableBytes: number;
