@@ -43,7 +43,7 @@ const answers: Readonly<Record<TracedCall["answer"], string>> = {
   absent: "has nothing",
   unknown: "can't tell yet",
   durable: "on disk",
-  full: "its disk is full",
+  full: "its disk or memory is full",
   failed: "failed",
   refused: "rejected",
   done: "responded",

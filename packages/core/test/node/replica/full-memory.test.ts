@@ -60,6 +60,22 @@ describe("while the memory of all members is full", () => {
     cluster.outOfMemory.clear();
     expect(codeOf(bucket.put("n1", "new", "v"))).toBe("ok");
   });
+
+  it("I2520: a transaction may store its record and change a key, but cannot create one", () => {
+    const cluster = TestCluster.of(3, 1, QUICK);
+    const bucket = ConsistentBucket.in(cluster);
+    for (const key of ["a", "b"]) expect(codeOf(bucket.put("n1", key, "1"))).toBe("ok");
+    cluster.timeline.run(100);
+    for (const name of NAMES) cluster.outOfMemory.add(name);
+    const putAll = (value: string, ...keys: string[]): Outcome<unknown> => {
+      const put = { op: "put", bucket: "b", value: cluster.bytes(value), contentType: "text/plain" } as const;
+      const command = { kind: "transact", operations: keys.map((key) => ({ ...put, key })) } as const;
+      return cluster.wait((done) => cluster.node("n1").transact(command, { via: "client", timeoutMs: 5_000 }, done));
+    };
+    expect(codeOf(putAll("2", "a", "b"))).toBe("ok");
+    expect(codeOf(putAll("3", "a", "new"))).toBe("storage-full");
+    expect(["a", "b", "new"].map((key) => bucket.get("n2", key))).toEqual(["2", "2", undefined]);
+  });
 });
 
 describe("while the memory of one member is full", () => {
