@@ -35,7 +35,7 @@ async function race(key: string, ...sides: readonly number[]): Promise<void> {
 test.each<[string, number, (key: string, n: number) => Promise<unknown>]>([
   ["a document over HTTP", 10, (key) => get(`kv/docs/${key}?siblings=document`)],
   ["a merge over HTTP", 20, (key) => get(`kv/docs/${key}?siblings=merge`)],
-  ["a find over HTTP", 30, (_, n) => get(`indexes/docs/byN?equal=${n}&siblings=document`)],
+  ["a find over HTTP", 30, (_, n) => get(`indexes/docs/byN?equal=[${n}]&siblings=document`)],
   ["the conflict inbox", 40, (key) => get(`conflicts/docs/${key}`)],
   ["a client's get", 50, async (key) => (await node.documents("docs").get(key))?.value],
 ])("%s merges only at its first read", async (_, n, read) => {
