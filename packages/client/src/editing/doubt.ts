@@ -28,8 +28,8 @@ import { jsonOf, type Branch, type Save } from "./editor-bases.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
 
 /**
- * Whether the stored document still has the version that this save wrote, or the save's deduplication record in one of
- * its counters. In both cases the cluster recognizes a retry.
+ * Whether the stored document (`read`) still has the version that this save wrote, or has the save's deduplication
+ * record in one of its counters. In both cases the cluster would recognize a retry of the save, and not apply it twice.
  */
 export function namesSave(
   read: ReadResult,
@@ -55,15 +55,16 @@ export function namesSave(
   );
 }
 
-/** Whether the document has had no write since `from`. */
+/** Whether the document, as the first argument has read it, has had no write since the older state `from`. */
 export function isUnchanged({ vector }: ReadResult, from: Branch): boolean {
   return vector.equals(from.read.vector);
 }
 
 /**
  * Whether it is harmless to apply the changes from `before` to `after` a second time. Harmless means that at worst it
- * creates a conflict, or brings back an element that the changes add. `now` is the document's current value, if that is
- * known.
+ * creates a conflict, or brings back an element that the changes add. That is not so for a change to a counter, for
+ * example, which would be added twice. `read` supplies the bucket's merge rules, and `now` is the document's current
+ * value, if that is known.
  */
 export function isRepeatable(
   read: ReadResult,
@@ -78,8 +79,9 @@ export function isRepeatable(
 type Value = Json | undefined;
 
 /**
- * Whether applying the change twice would double its effect. That is so if it changes a counter (the rule `sum`), or
- * inserts an element without an ID or a line into a list or text that may have changed since.
+ * Whether applying the change from `before` to `after` twice would double its effect. That is so if it changes a
+ * counter (the merge rule `sum`). It is also so if it inserts a line into a text, or an element without an ID into a
+ * list, unless the current value `now` is known and still equals `before`.
  */
 function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
   if (after === undefined || sameJson(before, after)) return false;
@@ -95,7 +97,8 @@ function addsUp(before: Value, after: Value, now: { readonly value: Value } | un
       addsUp(olds?.get(key), part, nows && { value: nows.get(key) }, rules.below(stepTo(apart.shape, key, part))),
     );
   }
-  // This object replaces a value of another type. It may still contain counters, which would be added twice.
+  // `after` is an object, and `before` a value of another type, so their fields cannot be compared. If the merge rules
+  // allow counters inside the object, assume that it has some, which would be added twice.
   if (isJsonObject(after)) return rules.maySum;
   const isSequence = isJsonList(after)
     ? rule === undefined || rule === "ask" || typeof rule === "object"
@@ -105,7 +108,7 @@ function addsUp(before: Value, after: Value, now: { readonly value: Value } | un
   return [...countsOf(after)].some(([item, count]) => count > (olds.get(item) ?? 0));
 }
 
-/** How often each element or line occurs. */
+/** Counts how often each element occurs in a list, or each line in a text. */
 function countsOf(value: Value): Map<string, number> {
   const items = typeof value === "string" ? value.split("\n") : isJsonList(value) ? value.map(canonicalJson) : [];
   const counts = new Map<string, number>();

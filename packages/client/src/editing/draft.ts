@@ -1,4 +1,7 @@
-/** The document of one editor: its state, and what the parts that change this state have in common. */
+/**
+ * The data that the parts of one editor (its driver, sender and rebaser) share: the editor's state, and the newest
+ * state of its document.
+ */
 import { errorAt } from "../base/error-at.js";
 import { shownKey, type Key } from "../base/key.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
@@ -17,14 +20,17 @@ import type { Following } from "./following.js";
 
 export class Draft<T> {
   readonly bases: EditorBases<T>;
-  /** Only with the option `offline`. */
+  /**
+   * Stores the editor's unsaved changes locally, so that they survive a reload. Set only with the client's option
+   * `offline`.
+   */
   device: EditorDevice | undefined;
   /**
-   * The newest state of the document that could be decoded. The base is older if unsaved changes could not be moved onto
-   * this state.
+   * The newest stored state of the document that could be decoded. The state that the user's unsaved changes start from
+   * (`base`) is older than this one if those changes could not be merged into it.
    */
   latest: Latest<T> | undefined;
-  /** Why the newest state cannot be decoded. */
+  /** The error of decoding the document's newest stored state, for example because the schema rejects its value. */
   valueError: Error | undefined;
   #state: EditorState<T> = FIRST_STATE;
 
@@ -52,7 +58,9 @@ export class Draft<T> {
     return hasEnded(this.#state);
   }
 
-  /** Whether every change is stored in the cluster or on the device. */
+  /**
+   * Whether every change of the user is stored in the cluster or in the offline store, so that a reload loses nothing.
+   */
   get isKept(): boolean {
     const { changes, saved } = this.#state;
     return changes <= Math.max(saved, this.device?.kept ?? 0);

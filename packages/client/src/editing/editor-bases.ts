@@ -32,12 +32,16 @@ export interface Branch {
   readonly context: string;
   /** A state of the key that includes the versions which `context` covers. */
   readonly read: ReadResult;
-  /** Set if the schema rejects the merged value of `read`. It is the single version that is shown instead. */
+  /**
+   * Set if the schema rejects the value that merging the siblings of `read` gives. The user then sees just one of those
+   * siblings, which is this one.
+   */
   readonly alone?: View | undefined;
   /**
-   * Set if this branch comes from a retried write that other writers had already replaced, so that `read` no longer has
-   * its version. The cluster could not tell what an edit of that version changes, and would report every difference as
-   * a conflict, even in counters. `earlier` is the last branch before it whose versions are known.
+   * Set if this branch comes from the response to a retried write whose version other writers had already replaced, so
+   * that `read` no longer has that version. The cluster could not tell what an edit of the missing version changes, and
+   * would report every difference as a conflict, even in counters. This field is then the last preceding branch whose
+   * versions are known, and changes at a conflicting path are saved as edits of that branch.
    */
   readonly earlier?: Branch | undefined;
 }
@@ -55,8 +59,8 @@ interface Side extends Pick<Conflict, "path" | "steps"> {
 export interface Base {
   readonly branch: Branch;
   /**
-   * The value that the user was shown: the branch's value, with the user's own value at each of `sides`. For a missing
-   * document it is `initial`, or undefined.
+   * The value that the user was shown: the value of `branch`, except that each conflict in `sides` has this user's own
+   * conflicting value. For a missing document it is the bucket's option `initial`, or undefined without that option.
    */
   readonly shown: Uint8Array | undefined;
   readonly sides: readonly Side[];
@@ -68,8 +72,9 @@ export interface Base {
 }
 
 /**
- * A decoded state of the key: the base and the value that the editor would have if it moved there, and what `get` would
- * return.
+ * A stored state of the document, decoded. If an editor without unsaved changes continued from this state, `base` would
+ * be the starting point of the user's next changes, and `value` what the user sees. `stored` is what `get` would return
+ * for the state.
  */
 export interface Latest<T> {
   readonly base: Base;
@@ -78,8 +83,8 @@ export interface Latest<T> {
 }
 
 /**
- * An unsaved value, as it is written to the device. `edited` is its encoded form. If the schema rejects the value,
- * `input` has it as plain JSON instead.
+ * An editor's unsaved value, as it is written to the offline store. `edited` is the value as the bucket's codec encodes
+ * it. If the schema rejects the value, `input` has it as plain JSON instead.
  */
 export interface KeptValue {
   readonly edited?: Uint8Array | undefined;
@@ -88,15 +93,19 @@ export interface KeptValue {
 
 export const ANY_JSON = /* @__PURE__ */ jsonCodec(true, true);
 
-/** One write of an editor. */
+/** One write by which an editor saves changes. `edit` is what it sends, and `from` the stored value that it edits. */
 export interface Save {
   readonly edit: Edit;
   readonly from: Branch;
   /**
-   * Set if the write saves only the user's changes at the path of this conflict. Other changes need a further write.
+   * Set if the write saves only the user's changes at the path of this unresolved conflict. The user's changes at other
+   * paths then need a further write.
    */
   readonly side: Side | undefined;
-  /** The base's `shown` value with the changes that this write saves. */
+  /**
+   * The value that the user's changes started from (`Base.shown`), with those of the changes applied that this write
+   * saves.
+   */
   readonly shown: Uint8Array;
 }
 
@@ -104,9 +113,9 @@ export class EditorBases<T> {
   readonly #entered = new EnteredFields();
   readonly #values: EditorValues<T>;
   /**
-   * Changes restored from the device that the editor's value cannot show, because they were made with another schema,
-   * such as that of another version of the application. They are the difference from `seen` to `written`, and are added
-   * to what is saved.
+   * Unsent changes from the offline store that the editor's value cannot show, because they were made with another
+   * schema, such as that of another version of the application. They are the difference from `seen` to `written`. Each
+   * save adds them to the editor's value, so that they are not lost.
    */
   hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
 
@@ -115,8 +124,8 @@ export class EditorBases<T> {
   }
 
   /**
-   * Decodes a state of the key. `before` is the editor's current base, if it has one, and tells in which conflicts the
-   * user has a value.
+   * Decodes the stored state `read`. `before` is the state that the editor has shown so far, if any. It is used to find
+   * the conflicts in which one of the values is this user's, because the editor keeps showing that value.
    * @throws ValidationError if the value cannot be read.
    */
   async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
@@ -132,8 +141,8 @@ export class EditorBases<T> {
     const isNew = (path: string): boolean => before?.conflicts.get(path) !== conflicts.get(path);
     const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
     const bytes = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
-    // Decoded values are cached by the identity of their bytes. Reusing the array keeps the value the same, including
-    // its random defaults.
+    // If the value has not changed, reuse the old array of bytes. Decoded values are cached by the identity of that
+    // array, and decoding again would give new values to the schema's random defaults, such as generated IDs.
     const shown = bytes && before?.shown && equalBytes(bytes, before.shown) ? before.shown : bytes;
     const base = { branch, shown, sides: own, conflicts };
     return { base, value: shown && (await this.#values.decoded(shown, branch)), stored };
@@ -149,7 +158,7 @@ export class EditorBases<T> {
     return { ...latest, value };
   }
 
-  /** Encodes the unsaved `value` for the store on the device. */
+  /** Encodes the user's unsaved `value`, which is an edit of the given base, for the offline store. */
   async kept({ shown, branch }: Base, value: T): Promise<KeptValue> {
     try {
       return { edited: this.#withHidden(await this.#values.edited(shown, branch, value), branch) };
@@ -182,8 +191,10 @@ export class EditorBases<T> {
   }
 
   /**
-   * The value to show when the editor moves to `latest`, after the user's `input` was saved as the given base. Where
-   * the schema has only normalized the input, for example by trimming it, the input stays as the user typed it.
+   * The value to show when an editor without unsaved changes gets the newer stored value `latest`. `input` is the value
+   * that the editor has shown so far, and the first argument has what was stored for it. The result is `latest`, except
+   * where the schema has only normalized the input, for example by trimming it. There the input stays as the user typed
+   * it.
    */
   afterSave({ shown, branch }: Base, input: T | undefined, latest: T | undefined): Promise<T | undefined> {
     return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
@@ -205,8 +216,9 @@ export class EditorBases<T> {
   }
 
   /**
-   * Call it when the editor's base moves from `before` to the second argument. Fields that others have overwritten then
-   * no longer count as entered by this user.
+   * Call it when the stored state that the editor continues from changes, from `before` to the second argument. Fields
+   * that other writers have overwritten in between no longer count as entered by this user, so a later conflict in them
+   * is not taken for this user's.
    */
   moved(before: Base | undefined, { shown }: Base): void {
     if (before?.shown && shown && !equalBytes(before.shown, shown))
@@ -217,8 +229,8 @@ export class EditorBases<T> {
    * Applies the user's changes (from `base` to `value`) to the newer base `onto`. Where a change conflicts with `onto`,
    * the user's value stays and the path becomes a {@link Side}, so that saving it creates the conflict in the cluster.
    *
-   * It rejects if the schema rejects a value, or if a conflict cannot be a `Side`, such as one about the order of a
-   * list.
+   * It rejects if the schema rejects a value, or if a conflict cannot be kept in that way: one about the order of a
+   * list, or any conflict if the document was missing in `base`.
    */
   async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
     const edited = await this.#values.completed(base.shown, base.branch, value);
@@ -231,8 +243,8 @@ export class EditorBases<T> {
     const latest = await this.#values.decoded(bytes, onto.branch);
     const merged = (await this.#values.withInput(value, { bytes: edited, branch: base.branch }, latest)) as T;
     if (sides.length === 0) return { base: onto, value: merged };
-    // The paths of the conflicts refer to values with migrations and defaults applied. They are valid for the stored
-    // values only if those are the same.
+    // The merge has found the paths of the conflicts in values with the schema's migrations and defaults applied. Those
+    // paths are valid in the stored values only if migrations and defaults change nothing there, so refuse otherwise.
     for (const { shown, branch } of [base, onto])
       if (!sameJson(jsonOf(shown), jsonOf(await this.#values.completed(shown as Uint8Array, branch)))) refuseDraft();
     const old = jsonOf(base.shown);
@@ -257,8 +269,9 @@ export class EditorBases<T> {
   }
 
   /**
-   * Builds the next write that saves the changes from the base to `value`. Changes at a {@link Side} are saved first,
-   * each side by a write of its own.
+   * Builds the next write that saves the user's changes, which are the difference from the base's value to `value`. If
+   * the user has changed a path that is in conflict (one of `sides`), the write saves only that change, as an edit of
+   * the user's own conflicting version. The other changes then follow in later writes.
    * @throws ValidationError if the schema rejects the value.
    */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
@@ -283,8 +296,8 @@ export class EditorBases<T> {
         bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
       }
     }
-    // A new document is written as an update of `initial`. If two users create it concurrently, their values then merge
-    // as edits of `initial`.
+    // A new document is written as an update of the bucket's option `initial`. If two users create it concurrently,
+    // their values then have `initial` as their common ancestor, and can be merged.
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
     const action = initial ? "update" : "put";
@@ -305,8 +318,8 @@ export class EditorBases<T> {
 }
 
 /**
- * The editor's base after the save was stored. `context` and `read` are the causal context and the key's state from the
- * write's response.
+ * The state that the user's further changes start from, once the given save has been stored. `base` is that state
+ * before the save. `context` and `read` are the causal context and the key's state from the save's response.
  */
 export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
   const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));
@@ -317,16 +330,18 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
 }
 
 /**
- * The branch that the user's changes must edit if `path` is in conflict: that of an existing side at this path, or else
- * the base's own.
+ * The stored value (with its causal context) that a save must edit to write the user's value at `path` without
+ * resolving a conflict there. If the user already has a conflicting value at this path, that is the one noted in
+ * `sides`. Otherwise it is the base's own, or its predecessor `earlier` if that is set.
  */
 function branchAt({ sides, branch }: Base, path: string): Branch {
   return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
 }
 
 /**
- * The conflicts in which the user may need a {@link Side}. Two kinds are left out, because an ordinary write does not
- * resolve them by accident: a conflict with a delete of the whole document, and one about the order of a list.
+ * The conflicts of a stored state in which the editor may have to keep the user's own value apart (as a {@link Side}),
+ * so that the next save does not resolve them by accident. Two kinds are left out, because an ordinary write does not
+ * resolve them anyway: a conflict with a delete of the whole document, and one about the order of a list.
  */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
   if (view.only !== undefined)

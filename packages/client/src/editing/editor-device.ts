@@ -1,31 +1,41 @@
-/** What an editor needs of the device on which it keeps its changes. offline/on-device.ts implements it. */
+/**
+ * What an editor needs of the offline store, the local storage in which its unsaved changes survive a reload.
+ * offline/on-device.ts implements it.
+ */
 import type { ReadResult } from "../base/results/read-result.js";
 
 export interface EditorDevice {
-  /** How many of the editor's changes are stored on the device. */
+  /** How many of the editor's changes (calls of `set` or `remove`, counted from the first) the offline store has. */
   readonly kept: number;
-  /** False once the store has been erased. Nothing is written from then on. */
+  /** False once the offline store has been erased, as at sign-out. This editor then writes nothing more to it. */
   readonly isActive: boolean;
   /**
-   * Whether the device has an outdated record that would be trusted after a reload. Changes that are sent now could
-   * then be sent a second time.
+   * Whether the offline store has an outdated version of the editor's unsent changes, and could not mark it as
+   * outdated. If the editor saved its changes to the cluster now, the next editor would send them again after a reload.
    */
   readonly isBehind: boolean;
   readonly error: Error | undefined;
-  /** Loads the editor's local copy and unsent changes. */
+  /** Loads the cached copy of the document and any unsent changes to it from the offline store. */
   open(): Promise<void>;
-  /** Writes the editor's unsaved changes, and resolves when that has succeeded or failed. */
+  /** Writes the editor's unsaved changes to the offline store, and resolves when that has succeeded or failed. */
   keep(): Promise<void>;
-  /** Writes a state from the cluster as the document's local copy. */
+  /** Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. */
   keepCopy(read: ReadResult): void;
   /** The ID of the cluster that a state came from, if that is known. */
   clusterOf(read: ReadResult): string | undefined;
-  /** @throws KvorumError if the unsaved changes are those of another user than the client's. */
+  /** @throws KvorumError if one user has made the unsaved changes, and the client is now signed in as another. */
   checkUser(): void;
-  /** Removes the document's records that cannot be read. */
+  /**
+   * Removes the offline store's entries of unsent changes to this document that are damaged or in an unknown format.
+   */
   discardUnreadable(): void;
-  /** Warns that a closed editor cannot send its changes. No program reads its `error` any more. */
+  /**
+   * Emits a warning that this editor, which is closed, cannot send its changes because of `error`. It needs a warning
+   * because the program no longer reads the `error` property of a closed editor.
+   */
   warn(error: Error): void;
-  /** Call it when the editor has ended. */
+  /**
+   * Call it when the editor has ended. If the offline store is cleared later, the document is then not cached again.
+   */
   close(): void;
 }

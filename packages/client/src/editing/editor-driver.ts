@@ -1,7 +1,7 @@
 /**
- * Runs an editor from its start to its end. One loop lets the rebaser merge in the changes of others, and the sender save
- * those of the user. An error does not end that loop: it is reported in `error`, and the loop goes on until the editor is
- * closed.
+ * Runs an editor from its start to its end. One loop lets the rebaser merge in the changes of others, and the sender
+ * save those of the user. An error does not end that loop: it is reported in `error`, and the loop goes on until the
+ * editor is closed.
  */
 import { ClosedError, ValidationError, KvorumError } from "../base/errors.js";
 import { nameOf, type Key } from "../base/key.js";
@@ -26,43 +26,51 @@ import { SaveTimer } from "./save-timer.js";
 import { Sender } from "./sender.js";
 
 /**
- * What an editor gets if it has no watch of its own. That is the case for the editor of a list's item, and
- * for a background editor, which only sends changes that were left on the device.
+ * What an editor is given if it does not watch its document itself: the source of the document's newest state
+ * (`following`), and the offline cache to write it to (`copies`). That is the case for the editor of a list's item, and
+ * for a background editor, which only sends changes that were left in the offline store.
  */
 export interface Attachment<T> {
   readonly following: Following;
   readonly copies?: Copies | undefined;
   /**
-   * What the editor starts from: either a record of unsent changes from the device, or the read and the value that the
-   * list has shown for the item.
+   * What the editor starts from: either an entry of unsent changes from the offline store, or the stored state and the
+   * value that the list editor has shown for the item.
    */
   readonly from: Owned | { readonly read: ReadResult; readonly value: T | undefined };
 }
 
 export class EditorDriver<T> {
   readonly draft: Draft<T>;
-  /** Resolves when the editor has its starting state, from the device or from its list. It does not wait for the cluster. */
+  /**
+   * Resolves when the editor has loaded what it starts from, out of the offline store or from its list editor. It does
+   * not wait for the cluster.
+   */
   readonly opened: Promise<void>;
   readonly #rebaser: Rebaser<T>;
   readonly #sender: Sender<T>;
   readonly #timer = new SaveTimer(() => this.#wake?.());
   readonly #waiters = new FlushWaiters();
   readonly #guardPage = pageGuard();
-  /** Ends the document's own watch. */
+  /** Aborted by `close`, to end the editor's watch of its document. */
   readonly #closing = new AbortController();
   /**
-   * With the option `offline`, these functions resolve the waiting calls of `close`. They are called when the changes
-   * are safe on the device and the cluster cannot be reached.
+   * With the option `offline`, these functions resolve the waiting calls of `close` early. They are called when the
+   * cluster cannot be reached and the offline store has all changes, so that `close` need not wait for the outage to
+   * end.
    */
   readonly #leaving: (() => void)[] = [];
   #saveError: Error | undefined;
   #failures = 0;
   #closed: Promise<void> | undefined;
   #wake: (() => void) | undefined;
-  /** The latest run of `#save`, which may have finished. */
+  /** The latest run of `#save`, which may have finished. A delete of the document by the same client waits for it. */
   #attempt: Promise<void> | undefined;
 
-  /** `onChange` must not throw. */
+  /**
+   * `delayMs` is how long changes are collected before they are saved. `onChange` is called when a property of the
+   * editor may have changed, and must not throw.
+   */
   constructor(
     steps: DocumentSteps<T>,
     key: Key,
@@ -205,8 +213,8 @@ export class EditorDriver<T> {
   }
 
   /**
-   * Whether the loop should end. After `close` it still runs while a call waits for a save, or while the device has
-   * unsent changes of this editor.
+   * Whether the editor's main loop (`#run`) should end. After `close` it still runs while a call of `flush` or `close`
+   * waits for a save, or while the offline store has unsent changes of this editor.
    */
   get #isOver(): boolean {
     const { state, device, isUnsaved, hasEnded } = this.draft;
@@ -233,7 +241,11 @@ export class EditorDriver<T> {
     this.#tell();
   }
 
-  /** Reports the error of an attempt to save `changes` changes, and schedules the next attempt if there is to be one. */
+  /**
+   * Reports the error of an attempt to save, and schedules the next attempt if there is to be one. `changes` is how
+   * many changes the user had made when the attempt began. `wasLastTry` says that the client was already closing then,
+   * so that even a temporary error rejects the waiting calls.
+   */
   #failed(error: unknown, changes: number, wasLastTry: boolean): void {
     const { state } = this.draft;
     // An invalid value is not retried, because it would be rejected again. If the user has set a newer value meanwhile,
@@ -241,20 +253,22 @@ export class EditorDriver<T> {
     const isOfValue = error instanceof ValidationError && pendingOf(state) === undefined;
     if (isTemporary(error) && !wasLastTry) this.#saveError = this.draft.located(error);
     else this.#fail(error, isOfValue ? changes : Infinity);
-    // If the client has begun to close during this attempt, the last one is due already.
+    // A closing client gives each editor one last attempt to save. If it began to close while this attempt was running,
+    // that last attempt is already scheduled, and must not be postponed by a retry pause.
     const isLastDue = state.life.name === "last-try" && !wasLastTry;
     if (isOfValue ? changes < state.changes : state.write.name !== "asking" && !isLastDue)
       this.#timer.dueIn(isOfValue ? 0 : retryPauseMs(error, ++this.#failures));
   }
 
   /**
-   * Reports the error of a save, and rejects the calls of `flush` and `close` that wait for no more than `changes`
-   * changes.
+   * Reports the error of a save, and rejects the calls of `flush` and `close` that wait only for the user's first
+   * `changes` changes, or for fewer. By default it rejects them all.
    */
   #fail(error: unknown, changes = Infinity): void {
     const { state, device } = this.draft;
     const located = this.draft.located(error);
-    // The record has the error, so that other tabs can list it.
+    // Write the unsent changes to the offline store again, now with this error, so that `kv.offline.pending()` can show
+    // the error in other tabs.
     if (located.message !== this.#saveError?.message && !(error instanceof ClosedError)) void device?.keep();
     this.#saveError = error === questionOf(state) ? undefined : located;
     if (state.life.name === "closing" && !(error instanceof ClosedError)) device?.warn(located);
@@ -334,7 +348,8 @@ export class EditorDriver<T> {
     const { draft } = this;
     draft.apply({ kind: "ended" });
     this.#wake?.();
-    // If the changes could not be written to the device, `close` keeps waiting until the new editor has saved them.
+    // If the changes could not be written to the offline store, `close` keeps waiting until the new editor has saved
+    // them.
     void draft.device?.keep().then(() => (draft.isKept || !draft.device?.isActive) && this.#leave());
     return this.#waiters.handOver();
   }

@@ -13,13 +13,21 @@ import type { KvorumError } from "../base/errors.js";
 import type { Age } from "../base/waits/time.js";
 import type { Base, Save } from "./editor-bases.js";
 
-/** A save that the cluster may or may not have stored. Each attempt sends the same bytes with the same idempotency key. */
+/**
+ * A save that the cluster may or may not have stored. Each attempt sends the same bytes with the same idempotency key.
+ */
 export interface Pending {
   readonly save: Save;
   readonly idempotencyKey: string;
-  /** The editor's count of changes that are saved once this save has succeeded. */
+  /**
+   * How many of the user's changes (calls of `set` or `remove`, counted from the first) are saved once this save has
+   * succeeded.
+   */
   readonly changes: number;
-  /** The time since the first attempt began. It restarts when a read of the document shows that a retry is still safe. */
+  /**
+   * The time since the first attempt of this save began. It tells whether the cluster still remembers the idempotency
+   * key, and restarts when a read of the document shows that a retry is still safe.
+   */
   readonly age: Age;
   /**
    * Set if this save was sent before the previous save had its response, because the page was about to unload. It is
@@ -30,29 +38,36 @@ export interface Pending {
 
 export type Footing =
   | { readonly name: "loading" }
-  /** The editor of a list's item is computing its base. It accepts changes, because the list has told it where they start. */
+  /**
+   * The editor of a list's item is still decoding the stored state that it starts from. It already accepts changes,
+   * because the list editor has told it which state that is.
+   */
   | { readonly name: "starting" }
   | { readonly name: "based"; readonly base: Base };
 
 export type Life =
   | { readonly name: "open" }
-  /** The program has closed the editor, which still saves what is left. */
+  /** The program has closed the editor, which still saves the remaining unsaved changes. */
   | { readonly name: "closing" }
   /** The client is closing. The editor makes one more attempt to save, and does not wait for an outage to end. */
   | { readonly name: "last-try" }
   | { readonly name: "ended"; readonly wasClosed: boolean };
 
-/** The write that may have been sent, and has no response yet. */
+/** The editor's save or delete that may have been sent to the cluster and has had no response yet, if there is one. */
 export type Sent =
   | { readonly name: "none" }
-  /** Each of the saves `ahead` was sent early, as an edit of the one before it. */
+  /**
+   * `pending` is the oldest save without a response. The saves in `ahead` were sent without waiting for that response,
+   * because the page was about to unload. Each of them is an edit of the save before it.
+   */
   | { readonly name: "saving"; readonly pending: Pending; readonly ahead: readonly Pending[] }
-  /** `changes` is the count of changes that the delete covers. */
+  /** The document is being deleted. Once that has succeeded, the user's first `changes` changes count as saved. */
   | { readonly name: "deleting"; readonly changes: number };
 
 /**
- * The changes were restored from a record that may be out of date, because a write to the device had failed. Beyond
- * `sent`, any of them may have been sent already, with an idempotency key that is lost.
+ * The editor's changes were restored from an entry of the offline store that may be out of date, because a later write
+ * to that store had failed. `sent` is the write that the entry mentions. Any of the other changes may have been sent
+ * too, with an idempotency key that is lost.
  */
 interface InDoubt {
   readonly name: "in-doubt";
@@ -62,7 +77,11 @@ interface InDoubt {
 export type Write =
   | Sent
   | InDoubt
-  /** Nothing is saved until the program answers the error `outcome-unknown`, with `saveAgain` or `discard`. */
+  /**
+   * Saving again could apply changes twice or bring a deleted document back, so nothing is saved until the program
+   * calls `saveAgain` or `discard`. `question` is the error `outcome-unknown` that asks for this choice, and
+   * `interrupted` is what the state of the write was before.
+   */
   | { readonly name: "asking"; readonly question: KvorumError; readonly interrupted: Sent | InDoubt };
 
 export interface EditorState<T> {
@@ -76,21 +95,31 @@ export interface EditorState<T> {
   readonly changes: number;
   readonly saved: number;
   /**
-   * Lets the unsaved changes move onto a document that was deleted, or onto a state of another cluster. `saveAgain`
-   * sets it, and the next write clears it.
+   * Whether the unsaved changes may be saved although the document has been deleted since they were made, or although
+   * they were made for another cluster. The program allows that by calling `saveAgain`, and the next write clears the
+   * flag.
    */
   readonly mayRevive: boolean;
   /** How many deletes of this document are in progress in the same client. No save starts meanwhile. */
   readonly holds: number;
-  /** Counts the writes and doubts that have ended without a new base. The base may move again after each. */
+  /**
+   * Counts how often the editor has stopped waiting for the outcome of a write without storing it, for example because
+   * the save was dropped or the user has discarded it. Newer stored states are not merged into the user's value during
+   * such a wait, so a change of this number tells the rebaser to try again.
+   */
   readonly releases: number;
 }
 
 export type EditorEvent<T> =
   | { readonly kind: "starting" }
-  /** `base` is undefined if the starting state cannot be read. */
+  /**
+   * The editor of a list's item has decoded the stored state that it starts from. `base` is undefined if that failed.
+   */
   | { readonly kind: "started"; readonly base: Base | undefined }
-  /** Unsent changes were found on the device. Their value and base follow with `moved`. */
+  /**
+   * Unsent changes were found in the offline store. A later event `moved` brings their value, and the stored state that
+   * they start from.
+   */
   | { readonly kind: "restored"; readonly isRemoved: boolean; readonly sent: Sent; readonly isInDoubt: boolean }
   | { readonly kind: "changed"; readonly value: T | undefined; readonly isRemoved: boolean }
   | { readonly kind: "moved"; readonly base: Base; readonly value: T | undefined }
@@ -99,7 +128,7 @@ export type EditorEvent<T> =
   /** The pending save has certainly had no effect, or is no longer wanted. */
   | { readonly kind: "save-dropped" }
   | { readonly kind: "delete-begun" }
-  /** The cluster has the pending save or delete. */
+  /** The cluster has stored the pending save or delete. The user's further changes start from `base`. */
   | { readonly kind: "stored"; readonly base: Base }
   /** The user has created and deleted the document before anything was sent. */
   | { readonly kind: "creation-dropped" }
@@ -111,8 +140,9 @@ export type EditorEvent<T> =
   | { readonly kind: "closed" | "client-closing" | "ended" };
 
 /**
- * A record on the device does not say how many calls of `set` it covers. So an editor that is restored from one counts
- * two changes: change 1 is whatever may have been sent already, and change 2 is all the rest.
+ * Values for an editor's count of changes after it has restored unsent changes from the offline store. The store does
+ * not say how many calls of `set` those were, so the editor counts two: change 1 (`sent`) is whatever may have been
+ * sent already, and change 2 (`all`) is all the rest.
  */
 export const RESTORED = { sent: 1, all: 2 };
 
@@ -154,7 +184,10 @@ export function questionOf({ write }: State): KvorumError | undefined {
   return write.name === "asking" ? write.question : undefined;
 }
 
-/** The write, apart from a question that has interrupted it. */
+/**
+ * The state of the editor's write. While the editor waits for `saveAgain` or `discard` (the state `asking`), this
+ * returns the state that the write had before.
+ */
 export function unasked({ write }: State): Sent | InDoubt {
   return write.name === "asking" ? write.interrupted : write;
 }
@@ -200,7 +233,8 @@ function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<Edit
       check(life.name === "open" && footing.name !== "loading", "only an open editor that has loaded is changed");
       return { value: event.value, isRemoved: event.isRemoved, changes: changes + 1 };
     case "moved":
-      // A write without a response may or may not be part of a newer state.
+      // A write without a response may or may not be part of a newer stored state. Merging the user's changes into that
+      // state could therefore apply them twice.
       check(footing.name !== "based" || unasked(state).name === "none", "the base stays while a write is open");
       return { footing: { name: "based", base: event.base }, value: event.value };
     case "save-begun":
@@ -263,7 +297,10 @@ function savedUpTo({ changes, isRemoved }: State, saved: number): Pick<State, "s
   return { saved, isRemoved: isRemoved && saved < changes };
 }
 
-/** Unlike core's `assert`, this does not end a node that runs in the same process. */
+/**
+ * Throws an ordinary error if `condition` is false. Core's `assert` is not used, because it would also end a node that
+ * runs in the same process.
+ */
 function check(condition: boolean, invariant: string): asserts condition {
   if (!condition) throw new Error(`a bug in Kvorum's editor has broken this rule: ${invariant}`);
 }

@@ -14,8 +14,8 @@ interface Branch {
 }
 
 /**
- * An edit stores the schema's defaults only for the paths that it is given, normally those of merge rules and indexes.
- * This gives it every path.
+ * When an edited value is encoded, the schema's defaults are stored only at the paths that `Source.pointers` returns,
+ * normally those of merge rules and indexes. This function returns every path, so that all defaults are stored.
  */
 const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
@@ -50,8 +50,9 @@ export class EditorValues<T> {
   }
 
   /**
-   * Encodes a value with its migrations applied and all its defaults filled in. The value is `edited`, an edit of
-   * `bytes`, if that is given, and otherwise `bytes` itself.
+   * Encodes a value with the schema's migrations applied and all its defaults filled in, so that two such values differ
+   * only by real changes. If `edited` is given, that is the value, and `bytes` is the stored value that it was edited
+   * from. Otherwise the value is `bytes` itself.
    */
   async completed(bytes: Uint8Array | undefined, branch: Branch, ...edited: [] | [T]): Promise<Uint8Array> {
     if (edited.length === 1) return this.edited(bytes, branch, edited[0], everyPath);
@@ -75,8 +76,8 @@ export class EditorValues<T> {
   }
 
   /**
-   * Returns a copy of `latest` that keeps the user's `input` wherever the schema has only normalized it, for example by
-   * trimming a text. `saved` is what was stored for that input.
+   * Returns a copy of the stored value `latest` that keeps the user's `input` wherever the schema has only normalized
+   * it, for example by trimming a text. `saved` is what was stored for that input.
    */
   async withInput(
     input: T | undefined,

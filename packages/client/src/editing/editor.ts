@@ -44,8 +44,8 @@ export class Editor<T> {
   }
 
   /**
-   * @internal Sends unsent changes from the device that no open editor shows. It creates a background editor for them,
-   * and closes it at once, so that it ends when they are saved.
+   * @internal Sends unsent changes from the offline store (`owned`) whose document no open editor shows. It creates an
+   * editor for them and closes that editor at once, so that the editor ends as soon as they are saved.
    */
   static deliver<T>(steps: DocumentSteps<T>, owned: Owned): void {
     const { key } = owned.waiting as Adopted;
@@ -66,8 +66,8 @@ export class Editor<T> {
   }
 
   /**
-   * The value to show: the document with this editor's changes. For a missing document it is `initial`. Undefined while
-   * loading.
+   * The value to show: the document with this editor's changes. For a missing document it is the bucket's option
+   * `initial`. Undefined while loading.
    */
   get value(): T | undefined {
     return this.#driver.draft.state.value;
@@ -83,7 +83,10 @@ export class Editor<T> {
     return state.footing.name === "loading" ? "loading" : isUnsaved ? "unsaved" : "saved";
   }
 
-  /** Whether every change is stored in the cluster, or with the option `offline` on this device, so that a reload loses nothing. */
+  /**
+   * Whether every change is stored in the cluster, or with the option `offline` on this device, so that a reload loses
+   * nothing.
+   */
   get isKept(): boolean {
     return this.#driver.draft.isKept;
   }
@@ -103,7 +106,10 @@ export class Editor<T> {
     return this.#driver.error;
   }
 
-  /** Replaces `value` at once, and saves it after the delay. @throws ValidationError while the editor is loading, or if it is closed. */
+  /**
+   * Replaces `value` at once, and saves it after the time in the option `delay`.
+   * @throws ValidationError while the editor is loading, or if it is closed.
+   */
   set(value: T): void {
     this.#driver.change(value, false);
   }

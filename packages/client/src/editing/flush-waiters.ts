@@ -4,7 +4,10 @@
  */
 
 interface Waiter {
-  /** The editor's count of changes at the time of the call. */
+  /**
+   * How many changes (calls of `set` or `remove`) the editor had when `flush` or `close` was called. The call resolves
+   * once that many are saved.
+   */
   readonly changes: number;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
@@ -22,12 +25,14 @@ export class FlushWaiters {
     return new Promise((resolve, reject) => this.#waiters.push({ changes, resolve, reject }));
   }
 
-  /** Resolves the calls that wait for no more than `changes` changes. */
+  /**
+   * Resolves the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer.
+   */
   resolve(changes: number): void {
     for (const { resolve } of this.#take(changes)) resolve();
   }
 
-  /** Rejects the calls that wait for no more than `changes` changes. */
+  /** Rejects the calls of `flush` and `close` that wait only for the editor's first `changes` changes, or for fewer. */
   reject(changes: number, error: Error): void {
     for (const { reject } of this.#take(changes)) reject(error);
   }

@@ -24,8 +24,8 @@ export class Following {
   #readAge: Age | undefined;
 
   /**
-   * `keep` is called with each new state, to copy it to the device. `shared` is the watch of a list editor, which
-   * passes this document's changes to {@link offer}.
+   * `keep` is called with each new state of the document, to cache it in the offline store. `shared` is given for an
+   * item of a list editor. It is the list's watch, whose changes to this document the list passes to {@link offer}.
    */
   constructor(
     readonly steps: DocumentSteps<unknown>,
@@ -37,14 +37,14 @@ export class Following {
   }
 
   /**
-   * The error of the document's own watch, while changes do not arrive. A successful read or save clears it, until the
-   * watch fails again.
+   * The error that keeps the document's watch from delivering changes. A successful read or save clears it, until the
+   * watch fails again. Always undefined for an item of a list editor, because the list reports the errors of its watch.
    */
   get error(): Error | undefined {
     return this.#hasOwnWatch ? this.#watching?.error : undefined;
   }
 
-  /** The time since a read or the watch last confirmed that `newest` is current. */
+  /** The milliseconds since a read or the watch last confirmed that `newest` is current, or Infinity if neither has. */
   get ageMs(): number {
     return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);
   }
@@ -54,7 +54,10 @@ export class Following {
     return this.#watching?.isLive === true;
   }
 
-  /** Follows the document with a watch of its own. */
+  /**
+   * Watches the document and keeps `newest` up to date, until `signal` aborts. An item of a list editor does not need
+   * this, because it shares the list's watch.
+   */
   run(signal: AbortSignal): Promise<void> {
     const { sort = "" } = itemKeyOf(this.key);
     this.#watching = new Watching(this.steps, this.key, () => this.changed());
@@ -71,8 +74,8 @@ export class Following {
     const age = new Age();
     const read = await this.steps.read(this.key, options, this.steps.deadline(options));
     LocalData.of(this.steps.transport)?.device.noteReached();
-    // If a primary replica has responded, the watch will report any write that it still lacks. A response from
-    // fallbacks alone may be out of date, so the read must be repeated.
+    // If one of the key's own replicas has responded, the watch will report any write that this replica still lacks. A
+    // response from fallbacks alone may be out of date, so the read must then be repeated.
     this.isStale = read.quorum.fallbacks >= read.quorum.received;
     this.#readAge = age;
     this.#noteResponse();
@@ -80,13 +83,16 @@ export class Following {
     return this.newest as ReadResult;
   }
 
-  /** Takes `after`, the key's state from the response to a save. */
+  /**
+   * Call it when a save has succeeded. `after` is the key's state from its response, and becomes `newest` unless a
+   * newer state is known.
+   */
   wrote(after: ReadResult): void {
     this.#noteResponse();
     this.offer(after, true);
   }
 
-  /** Takes a state from the device, unless a state from the cluster or a newer one is already known. */
+  /** Makes a state from the offline store `newest`, unless a state from the cluster or a newer one is already known. */
   restore(read: ReadResult): void {
     if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
     this.newest = read;
@@ -100,8 +106,8 @@ export class Following {
    * - A state that is concurrent with the known one, or empty, is ambiguous. Either its replica is behind, or the key
    *   was deleted and garbage collected, and perhaps created again. It is taken only if `isLatest`, which says that it
    *   was requested after the known state had arrived. Otherwise the document must be read again.
-   * - A state from the device is replaced by any state from the cluster, which may have been restored from a backup
-   *   since.
+   * - A state from the offline store is replaced by any state from the cluster, even an older one, because the cluster
+   *   may have been restored from a backup since.
    */
   offer(read: ReadResult, isLatest: boolean): void {
     const known = this.newest;
@@ -126,8 +132,9 @@ export class Following {
 }
 
 /**
- * Makes up the state of a key that was never written. Without `settings`, the bucket's merge rules are taken to be
- * those that the program has declared.
+ * Builds, without a request, the state that a read would return for a key that was never written. `settings` is the
+ * JSON with the bucket's merge rules that a response would carry. By default it has the rules that the program has
+ * declared.
  */
 export function missingState(
   { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,

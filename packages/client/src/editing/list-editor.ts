@@ -39,7 +39,10 @@ export class ListEditor<T> {
   readonly #rows = new Map<string, Row<T>>();
   /** Aborting this ends the list's watch. */
   readonly #stopping = new AbortController();
-  /** `#sorted` and `#items` are caches. Each is undefined when it must be computed again. */
+  /**
+   * `#sorted` (the rows by sort key) and `#items` (the result of `items`) are caches. Each is undefined when it must be
+   * computed again.
+   */
   #sorted: readonly Row<T>[] | undefined;
   #items: readonly ListItem<T>[] | undefined;
   #lastItems: readonly ListItem<T>[] = [];
@@ -88,7 +91,10 @@ export class ListEditor<T> {
     return this.#editors.some(({ status }) => status === "unsaved") ? "unsaved" : "saved";
   }
 
-  /** Whether every change is stored in the cluster, or with the option `offline` on this device, so that a reload loses nothing. */
+  /**
+   * Whether every change is stored in the cluster, or with the option `offline` on this device, so that a reload loses
+   * nothing.
+   */
   get isKept(): boolean {
     return this.#editors.every(({ isKept }) => isKept);
   }
@@ -105,7 +111,8 @@ export class ListEditor<T> {
   }
 
   /**
-   * Creates or replaces an item at once, and saves it after the delay. An item that the list does not show counts as new.
+   * Creates or replaces an item at once, and saves it after the time in the option `delay`. An item that the list does
+   * not show counts as new.
    * @throws ValidationError if the editor is closed or full, or if the stored item cannot be read.
    */
   set(sort: string, value: T): void {
@@ -208,8 +215,8 @@ export class ListEditor<T> {
       for (const { sort, read } of local.copies) this.#rowOf(sort).following.restore(read);
       for (const owned of this.#closed === undefined ? records : []) {
         const row = this.#rowOf(itemKeyOf((owned.waiting as Adopted).key).sort ?? "");
-        // A row takes only one record. If another tab has left a second one for the same item, a background editor
-        // sends that.
+        // A row's editor takes only one entry of unsent changes from the offline store. If another tab has left a
+        // second entry for the same item, a background editor sends that one.
         if (row.editor === undefined) opening.push(row.attach(owned).opened);
       }
     });

@@ -51,9 +51,9 @@ interface Decoded<T> {
 export class Row<T> {
   readonly following: Following;
   editor: Editor<T> | undefined;
-  /** Resolves when the row shows its newest state. */
+  /** Resolves when the row has decoded the newest known state of its document. */
   ready: Promise<void> | undefined;
-  /** Why a record of this item's unsent changes cannot be read. */
+  /** Set if the offline store has unsent changes to this item that cannot be read. It says why. */
   unreadable: Error | undefined;
   readonly #key: ItemKey;
   #decoded: Decoded<T> | undefined;

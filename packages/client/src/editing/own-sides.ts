@@ -12,9 +12,15 @@ export type Conflict = Pick<OpenPath, "path" | "steps"> & {
   readonly values: readonly (Json | undefined)[];
 };
 
-/** The fields in which an editor's user has saved changes. A list counts as one field. */
+/**
+ * The fields in which an editor's user has saved changes. They tell whether a later conflict involves this user's
+ * change. A list counts as one field.
+ */
 export class EnteredFields {
-  /** Each field's path, and if it is a text, those of its lines that the user has written. */
+  /**
+   * Maps the path of each field that the user has changed to the lines of text that the user has written in it. The
+   * list is empty if the field is not a text.
+   */
   readonly #paths = new Map<string, readonly string[]>();
 
   /** Adds the fields that the user's save has changed from `before` to `after`. */
@@ -39,7 +45,7 @@ export class EnteredFields {
     });
   }
 
-  /** Whether one of the user's fields is at the conflict's path, contains that path, or is inside it. */
+  /** Whether a field that the user has changed is at the conflict's path, contains that path, or is inside it. */
   touches(conflict: Conflict): boolean {
     const path = fieldOf(conflict);
     return [...this.#paths.keys()].some((each) => each.startsWith(path) || path.startsWith(each));
@@ -70,7 +76,7 @@ export class EnteredFields {
   }
 }
 
-/** The path of the field that contains the conflict. */
+/** The path of the field that contains the conflict. A list counts as one field, so the path ends at the first list. */
 function fieldOf({ steps }: Conflict): string {
   const listAt = steps.findIndex((step) => typeof step !== "string");
   return (steps.slice(0, listAt < 0 ? undefined : listAt) as string[]).map(stepText).join("");

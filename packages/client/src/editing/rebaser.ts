@@ -8,7 +8,10 @@ import { unasked } from "./editor-state.js";
 
 type Moved<T> = Omit<Latest<T>, "stored">;
 
-/** The inputs of one run of `Rebaser.look`. */
+/**
+ * The inputs of one run of `Rebaser.look`, which merges the newest stored state (`read`) into the editor's value. It
+ * needs to run again only if one of them has changed.
+ */
 interface Looked {
   readonly read: ReadResult;
   readonly base: Base | undefined;
@@ -26,8 +29,9 @@ export class Rebaser<T> {
   ) {}
 
   /**
-   * Whether {@link look} has work: a newer state has arrived, the base has changed or may move again, or the user has
-   * changed the value while the base is older than the newest state.
+   * Whether {@link look} should run again. That is so if a newer stored state has arrived, if the state that the user's
+   * changes start from (the base) has changed, or if the editor has stopped waiting for a write. It is also so if the
+   * user has changed the value while the base is older than the newest state, because the changes may merge now.
    */
   get hasNews(): boolean {
     const { following, latest, base, state } = this.draft;
@@ -38,8 +42,9 @@ export class Rebaser<T> {
   }
 
   /**
-   * Decodes the newest known state, and makes it the base, with the user's unsaved changes merged in. The base stays as
-   * it is if moving it could lose one of the user's changes, or apply one twice.
+   * Decodes the newest known stored state, merges the user's unsaved changes into it, and makes it the state that those
+   * changes start from (the base). The base stays as it is if moving it could lose one of the user's changes, or apply
+   * one twice.
    */
   async look(): Promise<void> {
     const { draft } = this;
@@ -51,8 +56,8 @@ export class Rebaser<T> {
       draft.latest = latest;
       draft.valueError = undefined;
       const { changes } = draft.state;
-      // A write without a response may or may not be part of the newest state, so the base cannot move until that is
-      // known.
+      // A write without a response may or may not be part of the newest state. Until that is known, merging the user's
+      // changes into that state could apply them twice.
       const next = unasked(draft.state).name === "none" ? await this.#valueAt(latest) : undefined;
       if (next !== undefined && changes === draft.state.changes && looked.releases === draft.state.releases) {
         draft.bases.moved(draft.base, next.base);
@@ -66,8 +71,8 @@ export class Rebaser<T> {
   }
 
   /**
-   * Whether this base was read from another cluster than the one that the client has now reached. That cluster knows
-   * none of the base's versions.
+   * Whether the stored state that the user's changes start from was read from another cluster than the one that the
+   * client has now reached. The cluster that it has reached knows none of that state's versions.
    */
   isForeign({ branch }: Base): boolean {
     const { following, device, steps } = this.draft;
@@ -76,8 +81,9 @@ export class Rebaser<T> {
   }
 
   /**
-   * The base and the value that the editor would have after moving to the given state. Undefined if the unsaved changes
-   * must stay on their old base. Saving them from there then creates the conflict, or reports the invalid value.
+   * Merges the user's unsaved changes into the given stored state, and returns the editor's new starting point (`base`)
+   * and value. Undefined if the changes cannot be merged, and must keep their old starting point. Saving them from
+   * there then creates the conflict in the cluster, or reports the invalid value.
    */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Moved<T> | undefined> {
     const { base, bases, state, isUnsaved } = this.draft;
@@ -85,14 +91,15 @@ export class Rebaser<T> {
     if (!isUnsaved) return { base: next, value: await bases.afterSave(base, state.value, value) };
     const own = { base: next, value: state.value };
     if (this.isForeign(base)) return state.mayRevive ? this.#transplanted(base, next) : undefined;
-    // An unsaved delete keeps its old base if the value has changed, or it would also delete changes that its user has
-    // not seen.
+    // If another writer has changed the value, an unsaved delete keeps its old causal context. With the new one, it
+    // would also delete changes that its user has not seen.
     if (state.isRemoved) return next.branch.bytes === undefined || isSame(base, next) ? own : undefined;
     if (next.branch.bytes === undefined)
       return state.mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     if (isSame(base, next)) return own;
-    // The changes cannot be merged here if the user has created the value without `initial`, so that it has no common
-    // ancestor, or if there are restored changes that the value does not show.
+    // The changes cannot be merged here in two cases. The user has created the document in a bucket without the option
+    // `initial`, so that there is no common ancestor. Or changes from the offline store were made with another schema,
+    // and are missing from the editor's value (`hidden`).
     if (base.shown === undefined || bases.hidden !== undefined) return undefined;
     return bases.merged(base, state.value as T, next).catch(() => undefined);
   }

@@ -18,8 +18,9 @@ import { missingState } from "./following.js";
 import type { Rebaser } from "./rebaser.js";
 
 /**
- * If the cluster has not confirmed the editor's state for this long, a save reads the document first. The document may
- * have been deleted meanwhile, and its tombstone garbage collected, so that the save would silently bring it back.
+ * If the cluster has not confirmed the editor's state for this many milliseconds, a save reads the document first. The
+ * document may have been deleted meanwhile, and its tombstone garbage collected, so that the save would silently bring
+ * it back.
  */
 const SILENCE_MAX_MS = 60_000;
 
@@ -32,7 +33,10 @@ export class Sender<T> {
   lastStored: StoredSave | undefined;
   /** Whether a save has been sent, and is waiting for its response. */
   #isSending = false;
-  /** The requests of saves that were sent early, until {@link step} begins to wait for them. */
+  /**
+   * The requests of saves that were sent without waiting for the previous save's response, because the page was about
+   * to unload. Each stays here until {@link step} begins to wait for it.
+   */
   readonly #early = new WeakMap<Save, Promise<Edited>>();
 
   /** `onSaved` is called after each event that counts changes as saved. */
@@ -42,17 +46,24 @@ export class Sender<T> {
     private readonly onSaved: () => void,
   ) {}
 
-  /** The request of the newest save that was sent early, if nobody waits for it yet. */
+  /**
+   * The request of the newest save, if that was sent early because the page was about to unload, and {@link step} has
+   * not begun to wait for it yet.
+   */
   get earlyRequest(): Promise<Edited> | undefined {
     const last = lastPendingOf(this.draft.state);
     return last && this.#early.get(last.save);
   }
 
-  /** Does what the state of the write needs next. `hasFailed` says that the last step has thrown. */
+  /**
+   * Takes the next step toward saving the user's changes: it retries or checks a write that has had no response, or
+   * else sends a new save or delete. `hasFailed` says that the previous call of this method has thrown.
+   */
   async step(hasFailed: boolean): Promise<void> {
     const { draft } = this;
     if (draft.base === undefined) throw draft.valueError;
-    // Another user may have created the document meanwhile, which the rebaser then finds.
+    // The user has created and then deleted a document that was never saved, so there is nothing to send. If another
+    // user has created it meanwhile, the editor shows that document when it next merges in the stored state.
     if (draft.state.isRemoved && draft.state.write.name === "none" && draft.base.branch.bytes === undefined)
       return this.#saved({ kind: "creation-dropped" });
     if (draft.device !== undefined) await this.#reach(draft.device, hasFailed);
@@ -70,8 +81,8 @@ export class Sender<T> {
 
   /**
    * With the option `offline`, makes sure that the cluster is reachable before a save is sent, if necessary by a read.
-   * A save is recorded on the device as "may have been sent" before it leaves. If the editor tried that during an
-   * outage and the page were reloaded, the next editor could not tell that the save never arrived.
+   * Each save is noted in the offline store as "may have been sent" before it leaves. If the editor tried to send
+   * during an outage and the page were reloaded, the next editor could not tell that the save never arrived.
    *
    * It also throws if the changes were made by another user, or for another cluster.
    */
@@ -111,9 +122,9 @@ export class Sender<T> {
   }
 
   /**
-   * Writes the pending save to the device before it is sent. Otherwise, after a reload, the next editor would take its
-   * changes for unsent ones, and apply them again. If the device still has an outdated record that would be trusted,
-   * this cancels the save and throws, unless applying the save twice is harmless.
+   * Notes the pending save in the offline store before it is sent. Otherwise, after a reload, the next editor would
+   * take its changes for unsent ones, and apply them again. If that write fails, and the store's older entry cannot be
+   * marked as outdated either, this cancels the save and throws, unless applying the save twice is harmless.
    */
   async #announce(device: EditorDevice, isHarmlessTwice: boolean): Promise<void> {
     await (isHarmlessTwice ? unlessPageEnds(() => device.keep()) : device.keep());
@@ -136,8 +147,8 @@ export class Sender<T> {
     if (!isOpen()) return;
     if (branch.bytes !== undefined) await steps.delete(draft.key, branch.context);
     const read = await draft.following.read();
-    // A concurrent change by someone else survives the delete. The new base is then an empty state, so that the user's
-    // later changes are concurrent with that change, and do not overwrite it.
+    // A concurrent change by another writer survives the delete. The editor then continues from an empty state instead
+    // of `read`, so that the user's later changes are concurrent with that change, and do not overwrite it.
     const gone = read.siblings.length === 0 ? read : missingState(steps, read.settings);
     const { base } = await draft.bases.latest(gone, undefined);
     if (isOpen()) this.#saved({ kind: "stored", base });
@@ -154,8 +165,8 @@ export class Sender<T> {
         this.draft.apply({ kind: "save-dropped" });
         void this.draft.device?.keep();
       }
-      // The failure of a save that was sent early (`#sendAhead`) is not reported. An ordinary save replaces it, and
-      // reports any error.
+      // If this save was sent early because the page was about to unload (`follows` is set), and has certainly had no
+      // effect, its failure is not reported. An ordinary save replaces it, and reports any error.
       if (!isUnsent || pending.follows === undefined) throw error;
     }
   }
@@ -170,8 +181,8 @@ export class Sender<T> {
     const { changes, holds, isRemoved, value } = draft.state;
     const last = lastPendingOf(draft.state);
     if (last === undefined || last.changes === changes || last.save.side || holds > 0) return;
-    // With the option `offline`, the latest changes are safe on the device, and its record would not know of an early
-    // save.
+    // With the option `offline`, no save is sent early. The latest changes are safe in the offline store, and its entry
+    // would not mention the early save, so they could be sent twice after a reload.
     if (draft.device !== undefined || isRemoved) return;
     const { from } = last.save;
     let save: Save;
@@ -223,9 +234,9 @@ export class Sender<T> {
   }
 
   /**
-   * Decides whether restored changes may be saved if any of them may have been sent already. They may if
-   * applying them twice is harmless, or if the document has had no write since their base. Otherwise this throws
-   * `outcome-unknown`.
+   * Decides whether changes from an outdated entry of the offline store may be saved, although any of them may have
+   * been sent already. They may if applying them twice is harmless, or if the document has had no write since the state
+   * that they start from. Otherwise this throws `outcome-unknown`.
    */
   async #settleAll(): Promise<void> {
     const { draft } = this;
@@ -234,8 +245,8 @@ export class Sender<T> {
     const read = await following.read({ sloppy: false });
     const { edited, input } = draft.state.isRemoved ? {} : await bases.kept(base, draft.state.value as T);
     const now = (await bases.latest(read, base)).base.branch.bytes;
-    // The idempotency key of an earlier save is lost, so the cluster would not recognize a retry. "No write since the
-    // base" must therefore hold on all replicas, and not only on a quorum.
+    // The idempotency key of an earlier save is lost, so the cluster would not recognize a retry. That save may have
+    // reached only one replica, so the document must be unchanged on all replicas, and not only on a quorum.
     const isHarmless =
       isRepeatable(read, base.shown, edited ?? input, now) ||
       (isUnchanged(read, base.branch) && isUnchanged(await following.read({ r: "all", sloppy: false }), base.branch));

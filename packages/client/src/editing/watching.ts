@@ -17,7 +17,7 @@ export class Watching {
   error: Error | undefined;
   /** The time since the cluster last confirmed that the watch has delivered all changes. */
   age: Age | undefined;
-  /** Whether the last request has succeeded. */
+  /** Whether the watch's last request has succeeded, so that the cluster is probably reachable. */
   isLive = false;
 
   /** `changed` is called when `error` has changed. */

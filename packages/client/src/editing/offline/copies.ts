@@ -1,6 +1,6 @@
 /**
- * The copies on the device of the documents under one key, which a page shows until it reaches the cluster. They are
- * only a cache, so any tab may overwrite them.
+ * The copies in the offline store of the documents under one key (a single document, or the items of a collection),
+ * which a page shows until it reaches the cluster. They are only a cache, so any tab may overwrite them.
  */
 import { ValidationError } from "../../base/errors.js";
 import type { ReadResult } from "../../base/results/read-result.js";
@@ -11,14 +11,23 @@ export class Copies {
   /** The error of the last read or write of the store, if that has failed. */
   error: Error | undefined;
   readonly #generation: number;
-  /** The states that still have to be written, by sort key. Undefined means that the copy must be removed. */
+  /**
+   * The documents' states that still have to be written to the offline store, by sort key. Undefined means that the
+   * document's copy must be removed.
+   */
   readonly #due = new Map<string, ReadResult | undefined>();
-  /** All copies that the store should have, so that they can be written again. */
+  /**
+   * All copies that the offline store should have, by sort key, so that they can be written again if the store is
+   * cleared.
+   */
   readonly #all = new Map<string, ReadResult>();
   #isComplete = false;
   readonly #stopRewriting: () => void;
   #writing: Promise<void> | undefined;
-  /** The keys of copies that cannot be read. */
+  /**
+   * The offline store's keys of the copies that cannot be decoded. They are removed before the collection is marked as
+   * completely copied, unless they have been overwritten by then.
+   */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
   readonly #retry = (): void => this.#start();
@@ -37,7 +46,10 @@ export class Copies {
     });
   }
 
-  /** Call it when nothing shows these copies any more. Writes still go on, but lost copies are not written again. */
+  /**
+   * Call it when no editor shows these documents any more. Pending and later writes still happen, but if the offline
+   * store is cleared, the copies are not written again.
+   */
   close(): void {
     this.#stopRewriting();
   }
@@ -74,8 +86,8 @@ export class Copies {
   }
 
   /**
-   * Records that the copies are complete. Call it after the whole collection was read, and each item passed to
-   * {@link keep}.
+   * Marks in the offline store that it has a copy of every item of the collection. Call it after the whole collection
+   * was read, and each item passed to {@link keep}.
    */
   complete(): void {
     this.#isComplete = this.#isCompleteDue = true;
@@ -162,7 +174,8 @@ export class Copies {
     this.#damaged.clear();
     if (clears !== device.clears) return;
     await device.put(this.#listKey, device.records.ofOwner({}));
-    // A mark that has outlasted its copies would show an empty list as saved.
+    // If the store was cleared meanwhile, the entry just written would claim that the collection is completely copied
+    // although its copies are gone. A list editor would then show an empty list as saved, so remove the entry.
     if (clears === device.clears) this.#isCompleteDue = false;
     else await device.delete(this.#listKey);
   }

@@ -14,17 +14,25 @@ import { ENTRIES, type Entry, type OfflineStore, type OwnStore } from "../../bas
 import { UserStores } from "./user-stores.js";
 import { SharedStore, type Listener, type StoreEvent } from "./shared-store.js";
 
-/** The least time before a failed write to the store is retried. */
+/** The least time, in milliseconds, from a failed call on the offline store to its retry. */
 const RETRY_MS = 5_000;
 const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
 
 export class Device {
   readonly records: Records;
-  /** Counts the calls of `erase`. An editor that was opened in an earlier generation writes nothing more to the store. */
+  /**
+   * Counts the calls of `erase`. An editor that was opened in an earlier generation writes nothing more to the store.
+   */
   generation = 0;
-  /** Counts how often the store has lost its keys. What was written before the last time is gone. */
+  /**
+   * Counts how often the offline store has been cleared from outside, for example by the browser. A writer compares the
+   * count before and after its write, to find out whether what it wrote may be gone.
+   */
   clears = 0;
-  /** Called when another client erases the store, or wants changes discarded. Never rejects. */
+  /**
+   * Called when another client of the same offline store erases this user's data, or asks for unsent changes to be
+   * discarded. The function must not reject.
+   */
   onRequest: (event: Exclude<StoreEvent, { kind: "cleared" }>) => Promise<void> = async () => {};
   /**
    * The cluster and the user that the data belongs to. It is read from the store at first, and updated when this client
@@ -33,9 +41,15 @@ export class Device {
   owner: Owner = {};
   readonly #shared: SharedStore;
   readonly #rewrites = new Set<() => void>();
-  /** Set once another client has erased this user's data. This one then stores nothing any more. */
+  /**
+   * Set once another client, such as another tab, has erased this user's data. This client then stores nothing any
+   * more.
+   */
   #isSignedOut = false;
-  /** When the last write to the store has ended, by the device's clock. */
+  /**
+   * When this client's last write to the offline store ended (`Date.now()`). `signOut` compares it with the start of
+   * another client's erase, which may have missed later writes.
+   */
   #wroteAtMs = 0;
   readonly #users: UserStores | undefined;
   #storedOwner: Owner | undefined;
@@ -66,25 +80,34 @@ export class Device {
   }
 
   /**
-   * Reads which cluster and user the store belongs to. It never rejects, because the editors report a store that fails.
+   * Reads which cluster and user the offline store belongs to. It never rejects: if the store fails, the editors' own
+   * calls on it fail too, and they report the error.
    */
   async open(): Promise<void> {
     try {
       const bytes = await this.get(OWNER_KEY);
-      // The cluster may have responded while the store was waiting for the client's first token.
+      // Keep `owner` if it is already known from the cluster, whose response may have come while the read above was
+      // waiting for the client's first token.
       if (bytes !== undefined && this.owner.cluster === undefined)
         this.owner = this.#storedOwner = this.records.owner(bytes);
     } catch {
-      // Nothing is lost without this entry, because each record of unsent changes also names its cluster and user.
+      // The entry that names the store's cluster and user is not essential, because each entry of unsent changes names
+      // them too.
     }
   }
 
-  /** Whether an editor that was opened in this generation may still write. */
+  /**
+   * Whether an editor may still write to the offline store, which it may not once the user's data has been erased. The
+   * argument is the value that the field `generation` had when the editor was opened.
+   */
   mayWrite(generation: number): boolean {
     return generation === this.generation && !this.#isSignedOut;
   }
 
-  /** Has `rewrite` called each time the store has lost its keys, until the returned function is called. */
+  /**
+   * Calls `rewrite` each time the offline store has been cleared from outside, for example by the browser, so that the
+   * caller can write its data again. The returned function ends these calls.
+   */
   onCleared(rewrite: () => void): () => void {
     this.#rewrites.add(rewrite);
     return () => void this.#rewrites.delete(rewrite);
@@ -155,8 +178,9 @@ export class Device {
   }
 
   /**
-   * Returns the store's trust key, and creates one if there is none. Records of unsent changes name this key, and count
-   * as up to date only while it exists (keeper.ts).
+   * Returns the offline store's *trust key*, and creates one if there is none. That is the key of a marker entry, which
+   * each entry of unsent changes names. After a failed write the marker is deleted, which works even in a full store.
+   * The entries that name it then count as possibly out of date (keeper.ts).
    */
   trust(): Promise<string> {
     const found = async (): Promise<string> => {
@@ -183,8 +207,9 @@ export class Device {
   }
 
   /**
-   * Runs the functions from {@link retryLater}, if `RETRY_MS` has passed. Each watch calls this before a request. A
-   * timer is not used, because it would keep a process alive whose editors are all closed.
+   * Runs the functions from {@link retryLater}, if `RETRY_MS` has passed since the first of them was registered. The
+   * watch of each editor calls this before every request. A timer is not used, because it would keep a process alive
+   * whose editors are all closed.
    */
   retry(): void {
     if (now() - this.#failedMs < RETRY_MS) return;
@@ -207,18 +232,22 @@ export class Device {
     while (this.#running.size > 0) await Promise.all(this.#running);
   }
 
-  /** Removes this user's data, and has the other clients of the store stop writing it. */
+  /** Removes this user's data from the offline store, and tells the store's other clients to stop writing that data. */
   async erase(): Promise<void> {
     const atMs = Date.now();
     this.generation++;
-    // Without locks, this page has never stored anything.
+    // A page without Web Locks cannot use the store, so it has nothing to erase.
     if (!this.isUsable) return;
     await this.#shared.tell({ kind: "erasing", part: await this.#part(), atMs }, this.#hear);
     await this.settled();
     await this.#removeAll();
   }
 
-  /** Follows another client's {@link erase}, which began at `atMs`. It cannot see the writes that have ended since. */
+  /**
+   * Stops this client's writes to the offline store, because another client has begun to {@link erase} the user's data
+   * at `atMs` (a value of `Date.now()`). That erase may miss the writes of this client that ended later, so if there
+   * are any, this client removes the data again.
+   */
   async signOut(atMs: number): Promise<void> {
     this.#isSignedOut = true;
     await this.settled();
@@ -227,7 +256,7 @@ export class Device {
     await this.#shared.tell({ kind: "cleared" }, this.#hear);
   }
 
-  /** Asks the other clients to discard the unsent changes whose records begin with `prefix`. */
+  /** Asks the other clients of the offline store to discard the unsent changes whose keys in it begin with `prefix`. */
   async askToDiscard(prefix: string): Promise<void> {
     await this.#shared.tell({ kind: "discard", part: await this.#part(), prefix }, this.#hear);
   }

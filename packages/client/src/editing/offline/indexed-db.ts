@@ -11,13 +11,16 @@ type Database = IDBPDatabase<Schema>;
 type Mode = "readonly" | "readwrite";
 type Transaction<M extends Mode> = IDBPTransaction<Schema, ["kvorum"], M>;
 
-/** The client is compiled without the types of the DOM. */
+/** A global of browsers. It is declared here because the client is compiled without the types of the DOM. */
 declare const IDBKeyRange: { bound(lower: string, upper: string): never };
 
 const RECORDS = "kvorum";
 /** The timeout for opening the database, because some browsers never respond. The editors then continue in memory. */
 const OPEN_MS = 10_000;
-/** Chromium closes the connections before it removes the data, and fails or ignores an `open` in between. */
+/**
+ * How long to wait, in milliseconds, before the database is opened again after the browser has closed it to clear its
+ * data. Chromium closes the connections before it removes the data, and fails or ignores an `open` in between.
+ */
 const CLEARING_MS = 250;
 
 export function indexedDbStore(name: string): OwnStore {
@@ -27,14 +30,14 @@ export function indexedDbStore(name: string): OwnStore {
   let clearing = Promise.resolve();
   let onCleared = (): void => {};
 
-  /** The next call opens the database again. */
+  /** Closes the database. The next call on the store opens it again. */
   const close = async (): Promise<void> => {
     const database = opening;
     opening = undefined;
     await database?.then((each) => each.close()).catch(() => {});
   };
 
-  /** The browser has evicted the data, or another tab is deleting it. */
+  /** Called when the browser has evicted the database, or another tab is deleting it. */
   const lost = (): void => {
     void close();
     clearing = new Promise((resolve) => wakeAfter(CLEARING_MS, resolve));
@@ -47,8 +50,8 @@ export function indexedDbStore(name: string): OwnStore {
       throw error;
     });
     if (!shared.has(mode)) {
-      // A save is sent only after its record is written. Without `strict`, a power failure could undo that write, and
-      // the save would be sent again as a new one.
+      // An editor notes each save in this store before it sends the save to the cluster. Without `strict`, a power
+      // failure could undo that note, and the changes would be sent again under a new idempotency key.
       shared.set(mode, database.transaction(RECORDS, mode, { durability: "strict" }));
       queueMicrotask(() => shared.delete(mode));
     }
@@ -65,7 +68,7 @@ export function indexedDbStore(name: string): OwnStore {
     delete: (key) => run("readwrite", (records) => records.delete(key)),
     keys,
     async [ENTRIES](prefix) {
-      // Both requests share a transaction, so their results match.
+      // Both requests share a transaction, so the lists of keys and of values match position by position.
       const [names, values] = await Promise.all([
         keys(prefix),
         run("readonly", (records) => records.getAll(rangeOf(prefix))),

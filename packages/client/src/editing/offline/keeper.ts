@@ -1,6 +1,6 @@
 /**
- * Writes one editor's unsent changes to the store on the device, as one record. That happens after each change, and
- * before each save is sent (I1640).
+ * Writes one editor's unsent changes to the store on the device, as one entry, which this folder calls a *record*. That
+ * happens after each change, and before each save is sent (I1640).
  *
  * If the store is full, the editor continues in memory, and may save its changes to the cluster. The record on the
  * device is then out of date, and after a reload its changes would be sent a second time. To prevent that, each record
@@ -16,9 +16,12 @@ import type { Described } from "./pending.js";
 
 /** An editor's unsaved changes at one moment. */
 export interface Snapshot {
-  /** The editor's count of changes (calls of `set` or `remove`) at that moment. */
+  /** How many changes (calls of `set` or `remove`) the user had made in the editor when the snapshot was taken. */
   readonly changes: number;
-  /** The contents of the record to store. The promise rejects if the editor's value cannot be encoded as JSON. */
+  /**
+   * The unsaved changes, in the form in which they are written to the offline store. The promise rejects if the
+   * editor's value cannot be encoded as JSON.
+   */
   readonly record: Promise<Omit<Adopted, "bucket" | "key" | "user" | "trust">>;
 }
 
@@ -34,9 +37,12 @@ export interface KeptEditor {
    */
   readonly stop: () => Adopted["onFlush"];
   readonly discard: () => void;
-  /** The editor's `error`. */
+  /** Returns why the editor cannot save or read, if so. `kv.offline.pending()` shows it with the unsent changes. */
   readonly error: () => Error | undefined;
-  /** Tells the editor that the keeper's `kept` or `error` has changed. */
+  /**
+   * Tells the editor that more or fewer of its changes are now in the offline store (`Keeper.kept`), or that the error
+   * of writing them there (`Keeper.error`) has changed.
+   */
   readonly changed: () => void;
 }
 
@@ -46,13 +52,13 @@ export class Keeper implements RecordEditor {
   #kept = 0;
   #owned: Owned | undefined;
   /**
-   * The user who has made the changes, or null for a client without a grant. Undefined while there are no changes, or
-   * no client of this store has reached the cluster yet.
+   * The user who has made the editor's unsent changes, or null for a client without a grant. Undefined while there are
+   * no changes, or while the user is unknown because no client of this offline store has reached the cluster yet.
    */
   #user: string | null | undefined;
   /**
-   * Whether the record on the device is out of date although its trust key still exists, because both the write and the
-   * delete of that key have failed.
+   * Whether the editor's entry in the offline store is out of date, but would look current after a reload. That happens
+   * if a write of the entry fails, and so does the delete of the marker (the trust key) that declares it current.
    */
   #isBehind = false;
   #isHandedOver = false;
@@ -83,8 +89,8 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Whether the device has an outdated record that would be trusted after a reload. Changes that are sent now could
-   * then be sent a second time.
+   * Whether the offline store has an outdated version of the editor's unsent changes, and could not mark it as
+   * outdated. If the editor saved its changes to the cluster now, the next editor would send them again after a reload.
    */
   get isBehind(): boolean {
     return this.#isBehind && this.isActive;
@@ -99,8 +105,10 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Takes over an existing record for this keeper's editor, and returns its contents. `changes` is the number of
-   * changes that the editor counts for it.
+   * Takes over an entry of unsent changes (`owned`) that an earlier editor has left in the offline store, and returns
+   * its contents. This keeper's editor counts its changes (calls of `set` or `remove`), and `changes` is the count that
+   * it starts with after restoring the entry. That many then count as stored on the device, unless the earlier editor
+   * had failed to write them and has passed them on in memory.
    */
   adopt(owned: Owned, changes: number): Adopted {
     const adopted = owned.waiting as Adopted;
@@ -127,8 +135,8 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Warns that a closed editor cannot send the changes in its record, because of an error that is not temporary. No
-   * program reads that editor's `error` any more.
+   * Emits a warning that the editor, which is closed, cannot send its changes because of an error that is not
+   * temporary. It needs a warning because the program no longer reads the `error` property of a closed editor.
    */
   warn(error: Error): void {
     if (this.#owned !== undefined) warnOfUnsent(this.#owned, error);
@@ -157,7 +165,8 @@ export class Keeper implements RecordEditor {
     const onFlush = this.editor.stop();
     await this.keep();
     const snapshot = this.editor.snapshot();
-    // If everything is saved, no editor takes over. This keeper then stays responsible for removing the record.
+    // If everything is saved, no editor takes over. This keeper then stays responsible for removing its entry from the
+    // offline store.
     this.#isHandedOver = snapshot !== undefined;
     const record = await snapshot?.record.catch(() => undefined);
     const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;
@@ -198,8 +207,8 @@ export class Keeper implements RecordEditor {
 
   async #remove(): Promise<void> {
     if (this.#owned === undefined) return;
-    // Remove the record only after the local copy of the saved document is written, so that a reload at any moment
-    // shows the changes.
+    // Remove the entry of unsent changes only after the local copy of the saved document is written, so that a reload
+    // at any moment finds the changes in one or the other.
     await this.place.copies?.settled();
     await this.local.outbox.remove(this.#owned);
     this.#owned = this.#user = undefined;
@@ -212,14 +221,14 @@ export class Keeper implements RecordEditor {
       await this.local.device.distrust(owned.trust);
       owned.trust = "";
     } catch {
-      // The editor already reports the error of the failed write.
+      // This error needs no report: the editor already shows the error of the failed write that has led here.
     }
     this.#isBehind = owned.trust !== "";
   }
 }
 
 /**
- * Replaces the trust key in changes that pass from one editor to the next in memory, because the write to the device
- * has failed. The next editor must not count them as stored there.
+ * A special value for the field `trust` of unsent changes that one editor hands to the next in memory. It says that
+ * writing them to the offline store has failed, so the next editor must not count them as stored there.
  */
 const UNWRITTEN = "unwritten";

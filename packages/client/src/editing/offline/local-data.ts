@@ -1,4 +1,7 @@
-/** What the option `offline` adds to a client: a store on the device, and the records in it that the client owns (decision 108). */
+/**
+ * What the option `offline` adds to a client: a store on the device, and the entries of unsent changes in it that this
+ * client is responsible for sending (decision 108).
+ */
 import type { Tokens } from "../../connection/tokens.js";
 import type { Transport } from "../../port/transport.js";
 import { Device } from "./device.js";
@@ -14,16 +17,20 @@ import { ValidationError } from "../../base/errors.js";
 export interface Offline {
   /** Counts the documents that have unsent changes on this device, in any tab. */
   unsaved(): Promise<number>;
-  /** Lists those documents, each with the user's value and the reason why it is not saved. */
+  /**
+   * Lists the documents that have unsent changes on this device, each with the user's value and the reason why it is
+   * not saved.
+   */
   pending(): Promise<PendingChange[]>;
   /**
-   * Drops the unsent changes of one such document, in any tab. Its open editors continue from the stored document. A save
-   * that was already sent may still take effect.
+   * Drops the unsent changes of a document that `pending()` has listed, in any tab. Its open editors continue from the
+   * stored document. A save that was already sent may still take effect.
    */
   discard(entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined }): Promise<void>;
   /**
-   * Removes the local copy, **including all unsent changes**. Open editors continue in memory, and store nothing more
-   * on the device. Nor do the user's other tabs, until they are loaded again. Call it when the user signs out, after checking with `unsaved()` what would be lost.
+   * Removes this user's data from the device, **including all unsent changes**. Open editors continue in memory, and
+   * store nothing more on the device. Nor do the user's other tabs, until they are loaded again. Call it when the user
+   * signs out, after checking with `unsaved()` what would be lost.
    */
   erase(): Promise<void>;
 }
@@ -36,7 +43,8 @@ export class LocalData {
   private constructor(option: string | OfflineStore, transport: Transport, tokens: Tokens | undefined) {
     this.device = new Device(option, transport, tokens);
     this.outbox = new Outbox(this.device);
-    // The client that asks reports what is left.
+    // Handles another client's request to discard changes or to erase the store. Errors are ignored here, because that
+    // client works on the store itself afterwards, and reports a failure to its caller.
     this.device.onRequest = (event) =>
       (event.kind === "discard"
         ? this.outbox.discardOwn(event.prefix)
@@ -45,13 +53,15 @@ export class LocalData {
   }
 
   /**
-   * Opens the store, which the client's editors use from now on. With `tokens`, they get only their user's part of it.
+   * Opens the store, which the client's editors use from now on. With `tokens`, they see only the data of the user whom
+   * the client's token names.
    * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB.
    */
   static async open(option: string | OfflineStore, transport: Transport, tokens?: Tokens): Promise<LocalData> {
     const local = new LocalData(option, transport, tokens);
     const opening = local.device.track(local.device.open());
-    // The store waits for a token function, and `connect` must not.
+    // If the token comes from a function of the program, opening the store waits for that function, to learn who the
+    // user is. `connect` must not wait for it, so the store then opens in the background.
     if (tokens?.isRenewable !== true) await opening;
     transport.state.local = local;
     return local;
@@ -62,8 +72,9 @@ export class LocalData {
   }
 
   /**
-   * Call it when a watch gets a response from the cluster. `isBack` says that this ends an outage, so that the search
-   * for unsent changes runs at once.
+   * Call it when a watch gets a response from the cluster. From time to time, this searches the offline store for
+   * unsent changes that closed tabs have left, and sends them. `isBack` says that the response ends an outage, and
+   * makes that search run at once.
    */
   noteReached(isBack: boolean): void {
     this.device.noteReached();
@@ -85,7 +96,8 @@ export class LocalData {
 
   async #stopWith(erasing: Promise<void>): Promise<void> {
     await Promise.all([erasing, this.outbox.clear()]);
-    // An editor may have created a record while the store was being erased.
+    // Release the locks once more, because an editor may have locked a new entry of unsent changes while the store was
+    // being erased.
     await this.outbox.clear();
   }
 

@@ -1,6 +1,6 @@
 /**
- * Locks that give each record of unsent changes to one client at a time, so that two tabs never both send it. A lock is
- * released when its tab closes (I1642).
+ * Locks that give each entry of unsent changes in the offline store to one client at a time, so that two tabs never
+ * both send it. A lock is released when its tab closes (I1642).
  */
 
 export type Release = () => void;

@@ -1,4 +1,4 @@
-/** An editor's part of the offline store: the local copy of its document, and the record of its unsent changes. */
+/** An editor's part of the offline store: the local copy of its document, and the entry with its unsent changes. */
 import { itemKeyOf } from "../../base/key.js";
 import type { ReadResult } from "../../base/results/read-result.js";
 import { Age } from "../../base/waits/time.js";
@@ -17,21 +17,33 @@ import { namesOf } from "./records.js";
 import { UnreadableRecords } from "./unreadable-records.js";
 import type { KvorumError } from "../../base/errors.js";
 
-/** What the device needs of the editor's driver. */
+/** What `OnDevice`, an editor's part of the offline store, needs of the `EditorDriver` that runs the editor. */
 export interface DeviceHost extends Omit<KeptEditor, "isClosed" | "snapshot"> {
-  /** The error for which the last save was refused, unless that was an outage. */
+  /**
+   * The error of the editor's last failed save, unless it is temporary or comes from closing the client. It is stored
+   * with the unsent changes, so that other tabs can show why they are not saved.
+   */
   refusal(): KvorumError | undefined;
-  /** Saves the restored changes at once. `onFlush` gets the promise of that. */
+  /**
+   * Starts at once to save the changes that were restored from the offline store. `onFlush` is called with a promise
+   * that resolves when they are saved.
+   */
   resume(onFlush: Adopted["onFlush"]): void;
 }
 
 export class OnDevice<T> implements EditorDevice {
   readonly #keeper: Keeper;
-  /** Both are set only if the editor has the document for itself. A list has them for all its items. */
+  /**
+   * The document's cached copy, and its entries of unsent changes that cannot be read. Both are undefined for an item
+   * of a list editor, which manages them for all its items, and for a background editor.
+   */
   readonly #copies: Copies | undefined;
   readonly #unreadable: UnreadableRecords | undefined;
 
-  /** `attached` is set for an editor that gets its start from elsewhere. It may have a record to restore. */
+  /**
+   * `attached` is set for the editor of a list's item and for a background editor, which do not search the offline
+   * store themselves. Its `record`, if set, is the entry of unsent changes that the editor continues from.
+   */
   constructor(
     private readonly local: LocalData,
     private readonly draft: Draft<T>,
@@ -110,7 +122,7 @@ export class OnDevice<T> implements EditorDevice {
     this.#copies?.close();
   }
 
-  /** Continues from a record of unsent changes that an earlier editor has left on the device. */
+  /** Continues from an entry of unsent changes that an earlier editor has left in the offline store. */
   async #restore(owned: Owned): Promise<void> {
     const { draft } = this;
     const adopted = this.#keeper.adopt(owned, RESTORED.all);
@@ -152,12 +164,16 @@ export class OnDevice<T> implements EditorDevice {
   }
 }
 
-/** The write that may have been sent before the record was left. */
+/**
+ * The save or delete that an earlier editor may already have sent, according to its entry in the offline store.
+ * `isRemoved` says that the user's last change in that entry is a delete.
+ */
 function sentIn({ pending, isDeleting }: Adopted, isRemoved: boolean): Sent {
   if (pending === undefined)
     return isDeleting ? { name: "deleting", changes: RESTORED[isRemoved ? "all" : "sent"] } : NONE;
   const { save, idempotencyKey, sentAtMs, isAll } = pending;
-  // If the device's clock was set back, the age of the save is unknown, so it counts as too old for a plain retry.
+  // If the device's clock was set back, the age of the save is unknown. Assume that the cluster may have forgotten its
+  // idempotency key, so that the editor reads the document before it retries.
   const age = new Age(sentAtMs <= Date.now() ? Date.now() - sentAtMs : Infinity);
   const changes = isAll ? RESTORED.all : save.side ? 0 : RESTORED.sent;
   return { name: "saving", pending: { save, idempotencyKey, age, changes }, ahead: [] };

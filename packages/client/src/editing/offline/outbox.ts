@@ -1,7 +1,7 @@
 /**
- * Manages the records of unsent changes on the device whose locks this client holds. It takes over (*adopts*) the
- * records that closed tabs and earlier runs have left. Each record goes to an editor that shows its document, or else
- * to a background editor, which only sends it (I1641, I1642).
+ * Manages the entries of unsent changes in the offline store (*records*, in this folder) whose locks this client holds.
+ * It takes over (*adopts*) the records that closed tabs and earlier runs have left. Each record goes to an editor that
+ * shows its document, or else to a background editor, which only sends it (I1641, I1642).
  */
 import { randomUUID, warn } from "#platform";
 import { KvorumError } from "../../base/errors.js";
@@ -12,22 +12,29 @@ import type { Release } from "./locks.js";
 import { keyOf, UnreadableRecord, UNSENT_KEYS, type Unsent, documentOf, unreadableError } from "./records.js";
 import type { Described } from "./pending.js";
 
-/** A record of unsent changes whose lock this client holds. */
+/**
+ * An entry of unsent changes in the offline store whose lock this client holds, so that no other tab sends them. `key`
+ * is the entry's key in that store, and `release` releases the lock.
+ */
 export interface Owned {
   readonly key: string;
   readonly release: Release;
   /**
-   * The trust key (see keeper.ts) that the stored record names. It is empty if the record is not trusted, and undefined
-   * until the record is first written.
+   * The key of the marker that the stored entry names (its trust key, see keeper.ts). The entry counts as up to date
+   * only while the store has that marker. Empty if the entry may be out of date, and undefined until the entry is first
+   * written.
    */
   trust: string | undefined;
-  /** Set while the record waits for an editor. It is the record's contents, or the error of reading them. */
+  /** Set while no editor has taken over the entry. It is the entry's contents, or the error of reading them. */
   waiting: Adopted | Error | undefined;
   editor: RecordEditor | undefined;
 }
 
 export interface Adopted extends Unsent {
-  /** Whether saves may have been sent that the record does not mention, because it may be out of date. */
+  /**
+   * Whether the offline store's entry with these changes may be out of date, so that saves may have been sent that it
+   * does not mention.
+   */
   readonly isInDoubt: boolean;
   /**
    * The editor that takes over calls this with the promise of its `flush`. That settles the calls which were waiting
@@ -41,24 +48,24 @@ export interface RecordEditor {
   readonly isClosed: boolean;
   /** Ends the editor at once, and returns its unsaved changes for another editor. */
   handOver(): Promise<Adopted | undefined>;
-  /** Writes the record again, because the store has lost it. */
+  /** Writes the editor's unsaved changes to the offline store again, because the store has lost them. */
   rewrite(): void;
-  /** Drops the editor's unsaved changes, and removes its record. */
+  /** Drops the editor's unsaved changes, and removes them from the offline store. */
   discard(): Promise<void>;
-  /** The editor's unsaved changes, which may be newer than its record. */
+  /** The editor's unsaved changes, which may be newer than what the offline store has. Undefined if there are none. */
   describe(): Promise<Described | undefined>;
 }
 
 /**
- * How long an opening editor waits for the lock of a record. After a reload, the new page may start before the old
- * page's locks are released.
+ * How long, in milliseconds, an opening editor waits for another tab to release the lock on its document's unsent
+ * changes. After a reload, the new page may start before the old page's locks are released.
  */
 const GRACE_MS = 200;
-/** How long another tab may take to discard its record. */
+/** How long, in milliseconds, `discard` waits for another tab to drop its unsent changes and release their lock. */
 const DISCARD_MS = 5_000;
 /**
- * The least time between two routine searches for records that closed tabs have left. A client searches only while it
- * can reach the cluster.
+ * The least time between two routine searches of the offline store for unsent changes that closed tabs have left, in
+ * milliseconds. A client searches only while it can reach the cluster.
  */
 const SEARCH_MS = 5_000;
 
@@ -67,18 +74,24 @@ export class Outbox {
   isCutOff = false;
   readonly #owned = new Map<string, Owned>();
   /**
-   * The records whose locks other tabs hold, by key. Each promise resolves when that lock was released, and this client
-   * has tried to adopt the record.
+   * The entries of unsent changes whose locks other tabs hold, by their keys in the offline store. Each promise
+   * resolves when that lock was released, and this client has tried to take the entry over.
    */
   readonly #awaited = new Map<string, Promise<void>>();
-  /** The writes to the device that are in progress and may create a new record. */
+  /**
+   * The writes to the offline store that are in progress and may create a new entry of unsent changes. An opening
+   * editor waits for them, so that it does not miss that entry.
+   */
   readonly #expected = new Set<Promise<void>>();
   /**
-   * For each bucket that the program has opened, the prefix of its records' keys, and a function that starts a background
-   * editor for such a record.
+   * For each bucket that the program has opened: the prefix of the offline store's keys for its unsent changes, and a
+   * function that starts a background editor to send one such entry.
    */
   readonly #deliverers = new Map<string, { readonly prefix: string; readonly deliver: (owned: Owned) => void }>();
-  /** The end of a queue in which searches and calls of `take` run, one at a time. */
+  /**
+   * Resolves when the last queued task has ended. Searches for unsent changes, `take` and `discard` are chained to it,
+   * so that they run one at a time.
+   */
   #turn: Promise<unknown> = Promise.resolve();
   #takers = 0;
   #searchedMs = -Infinity;
@@ -87,18 +100,22 @@ export class Outbox {
     device.onCleared(() => this.#owned.forEach(({ editor }) => editor?.rewrite()));
   }
 
-  /** The records whose locks this client holds, by their keys. */
+  /** The entries of unsent changes whose locks this client holds, by their keys in the offline store. */
   get owned(): ReadonlyMap<string, Owned> {
     return this.#owned;
   }
 
-  /** The bucket of a record, if the program has opened it. */
+  /**
+   * The name of the bucket that the unsent changes under this key of the offline store belong to. The key has only a
+   * hash of that name, so the result is undefined unless the program has opened the bucket.
+   */
   bucketOf(key: string): string | undefined {
     return [...this.#deliverers].find(([, { prefix }]) => key.startsWith(prefix))?.[0];
   }
 
   /**
-   * From now on, passes each record of this bucket that has no editor to `deliver`, which sends it in the background.
+   * From now on, passes each of this bucket's entries of unsent changes that no editor has taken over to `deliver`,
+   * which sends the changes in the background.
    */
   deliverWith(bucket: string, deliver: (owned: Owned) => void): void {
     const isNew = !this.#deliverers.has(bucket);
@@ -117,9 +134,9 @@ export class Outbox {
   }
 
   /**
-   * Finds the records for an editor that is opening, and passes them to `use`. `names` are the bucket, the key and, for
-   * a single document, its sort key. Records that an open editor has are left out. Any record for which `use` starts no
-   * editor is sent in the background.
+   * Finds the entries of unsent changes for an editor that is opening, and passes them to `use`. `names` are the
+   * bucket, the key and, for a single document, its sort key. Entries that an open editor has are left out. Any entry
+   * for which `use` starts no editor is sent in the background.
    * @throws KvorumError if the store fails.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
@@ -131,8 +148,8 @@ export class Outbox {
   }
 
   /**
-   * Drops the unsent changes whose records begin with `prefix`, in all tabs.
-   * @throws KvorumError if the store fails, or another tab keeps its record.
+   * Drops the unsent changes whose keys in the offline store begin with `prefix`, in all tabs.
+   * @throws KvorumError if the store fails, or another tab does not drop its changes in time.
    */
   async discard(prefix: string): Promise<void> {
     const { device } = this;
@@ -145,7 +162,7 @@ export class Outbox {
       );
   }
 
-  /** Like {@link discard}, for the records that this client holds. */
+  /** Like {@link discard}, but only for the unsent changes whose locks this client holds. */
   async discardOwn(prefix: string): Promise<void> {
     const discard = (owned: Owned): Promise<void> => {
       owned.waiting = undefined;
@@ -155,8 +172,9 @@ export class Outbox {
   }
 
   /**
-   * Runs `work` when this client holds all records with the prefix that it can get within `waitMs`. No record goes to a
-   * background editor meanwhile.
+   * Takes over the entries of unsent changes whose keys begin with `prefix`, and then runs `work`. It waits at most
+   * `waitMs` for those that other tabs have locked. No entry goes to a background editor meanwhile, so that `work` can
+   * have it.
    */
   async #withRecords(prefix: string, waitMs: number, work: () => Promise<void>): Promise<void> {
     this.#takers++;
@@ -179,15 +197,18 @@ export class Outbox {
   }
 
   /**
-   * Makes `take` wait for the write that creates an editor's record. Otherwise an editor that opens just after another
-   * was closed would miss that one's changes.
+   * Makes `take` wait for `write`, which may create an editor's entry of unsent changes in the offline store. Otherwise
+   * an editor that opens just after another was closed would miss that one's changes.
    */
   expect(write: Promise<void>): void {
     this.#expected.add(write);
     void write.then(() => this.#expected.delete(write));
   }
 
-  /** Creates and locks a new record, without writing it to the store yet. */
+  /**
+   * Chooses and locks a new key for the unsent changes of `editor`, without writing to the store yet. `names` are the
+   * document's bucket, key and sort key.
+   */
   async create(names: readonly string[], editor: RecordEditor): Promise<Owned> {
     const key = keyOf("unsent", ...names) + randomUUID();
     const release = (await this.device.locks.tryTake(key)) as Release;
@@ -205,17 +226,20 @@ export class Outbox {
   async count(): Promise<number> {
     await this.device.settled();
     const stored = this.device.isUsable ? await this.device.keys(UNSENT_KEYS) : [];
-    // Include this client's own records, because writing one to the store may have failed.
+    // Include the entries whose locks this client holds, because writing one to the store may have failed.
     const keys = [...stored, ...this.#owned.keys()];
     return new Set(keys.map(documentOf)).size;
   }
 
-  /** Releases the locks of all records. Background and closed editors end, and open ones continue in memory. */
+  /**
+   * Releases this client's locks on all unsent changes. Editors that are closed and only still sending end, and open
+   * ones continue in memory.
+   */
   async clear(): Promise<void> {
     const all = [...this.#owned.values()];
     await Promise.all(all.map(async ({ editor }) => editor?.isClosed && editor.handOver()));
     for (const owned of all) this.#letGo(owned);
-    // The changes of open editors no longer count as kept.
+    // Tell the open editors that the offline store no longer has their changes, so that their `isKept` becomes false.
     for (const { editor } of all) if (editor?.isClosed === false) editor.rewrite();
   }
 
@@ -234,7 +258,10 @@ export class Outbox {
     return pause(ms, { closed: this.device.transport.closed }).catch(() => {});
   }
 
-  /** Takes a record back from an editor that the program has closed, so that a new editor can continue from it. */
+  /**
+   * Takes an entry of unsent changes back from an editor that the program has closed, so that a new editor can continue
+   * from it.
+   */
   async #recall(owned: Owned): Promise<void> {
     if (owned.editor?.isClosed !== true) return;
     owned.waiting = await owned.editor.handOver();
@@ -262,9 +289,9 @@ export class Outbox {
   }
 
   /**
-   * Adopts a record whose lock another tab has just released. But if the cluster is unreachable and no editor is
-   * opening, this client could neither send nor show the changes, so it releases the lock again. The other tab may be
-   * reloading, and would otherwise come back without its user's changes.
+   * Takes over an entry of unsent changes whose lock another tab has just released. But if the cluster is unreachable
+   * and no editor is opening, this client could neither send nor show the changes, so it releases the lock again. The
+   * other tab may be reloading, and would otherwise come back without its user's changes.
    */
   async #adoptLate(key: string, release: Release): Promise<void> {
     if (!this.isCutOff || this.#takers > 0) return this.device.track(this.#adopt(key, release));
@@ -273,8 +300,8 @@ export class Outbox {
   }
 
   /**
-   * Reads a record whose lock this client has just taken, and adds it to `#owned`. It is read only now, because the
-   * previous holder may have changed it, or saved and removed it.
+   * Reads an entry of unsent changes whose lock this client has just taken, and adds it to `#owned`. It is read only
+   * now, because the previous holder may have changed it, or saved and removed it.
    */
   async #adopt(key: string, release: Release): Promise<void> {
     const { device } = this;
@@ -310,8 +337,8 @@ export class Outbox {
 const warned = new WeakSet<object>();
 
 /**
- * Warns, once for each record, about unsent changes that no open editor shows and that cannot be sent unless the
- * program acts.
+ * Warns, once for each entry of the offline store, about unsent changes that no open editor shows and that cannot be
+ * sent unless the program acts.
  */
 export function warnOfUnsent(owned: Owned, error: Error): void {
   if (warned.has(owned)) return;

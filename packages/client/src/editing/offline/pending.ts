@@ -7,10 +7,10 @@ import { documentOf, keyOf, UNSENT_KEYS, UnreadableRecord, unreadableError } fro
 
 /** A document with changes that the cluster does not have. */
 export interface PendingChange {
-  /** Both are empty if the record of the changes cannot be read. */
+  /** The document's bucket and key. Both are empty if the stored changes cannot be read. */
   readonly bucket: string;
   readonly key: string;
-  /** Of an item of a collection. */
+  /** The sort key, if the document is an item of a collection. */
   readonly sort: string | undefined;
   /** The document with the user's changes, as it would be stored. Undefined if the user has deleted it. */
   readonly value: unknown;
@@ -18,21 +18,25 @@ export interface PendingChange {
   readonly error: (Error & { readonly code?: KvorumError["code"] }) | undefined;
 }
 
-/** What a record or an editor knows of its unsent changes. */
+/** One document's unsent changes, as its editor or the offline store describes them for `kv.offline.pending()`. */
 export interface Described extends KeptValue {
   readonly bucket: string | undefined;
   readonly key: Key;
   readonly error: Error | undefined;
 }
 
-/** What the list needs of the outbox. */
+/** The members of `Outbox` that are needed to list unsent changes. */
 interface Records {
   readonly device: Device;
   readonly owned: ReadonlyMap<string, { readonly editor: { describe(): Promise<Described | undefined> } | undefined }>;
   bucketOf(key: string): string | undefined;
 }
 
-/** An entry without its names can be discarded only as the object that was listed. */
+/**
+ * For each object that `pendingIn` has returned, the prefix of its document's keys in the offline store. If the stored
+ * changes cannot be read, the object has no bucket and key from which `discard` could compute that prefix, so only this
+ * map can find them.
+ */
 const prefixes = new WeakMap<object, string>();
 
 export async function pendingIn(outbox: Records): Promise<PendingChange[]> {
@@ -40,7 +44,8 @@ export async function pendingIn(outbox: Records): Promise<PendingChange[]> {
   await device.settled();
   const stored = new Map(device.isUsable ? await device.entries(UNSENT_KEYS) : []);
   const found = new Map<string, PendingChange>();
-  // This client's own records come first, because its editors know more.
+  // The entries whose locks this client holds come first, because their editors may have newer changes and errors than
+  // the store has.
   for (const key of new Set([...owned.keys(), ...stored.keys()])) {
     const editor = owned.get(key)?.editor;
     const bytes = stored.get(key);
@@ -58,7 +63,7 @@ export async function pendingIn(outbox: Records): Promise<PendingChange[]> {
   return [...found.values()].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
 }
 
-/** The prefix of the keys of an entry's records. */
+/** The prefix of the offline store's keys for the unsent changes of a document that `pending()` has listed. */
 export function recordsOf(
   entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined },
 ): string {

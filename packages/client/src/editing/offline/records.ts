@@ -11,7 +11,10 @@ import { ReadResult } from "../../base/results/read-result.js";
 import { type KvorumError, ValidationError } from "../../base/errors.js";
 
 const FORMAT = 1;
-/** The size of a record's header: one byte for the format's version, and eight for the checksum. */
+/**
+ * The size of the header of each value in the offline store: one byte for the format's version, and eight for the
+ * checksum.
+ */
 const HEAD_BYTES = 9;
 export const NAME_BYTES = 10;
 
@@ -19,7 +22,11 @@ const ALL_KEYS = "kvorum/";
 export const OWNER_KEY = "kvorum/owner";
 export const TRUST_KEYS = "kvorum/trust/";
 export const UNSENT_KEYS = "kvorum/unsent/";
-/** The prefixes of all keys, in the order in which they are erased. After a crash in between, no list lacks its items. */
+/**
+ * The prefixes of all keys of a user's data, in the order in which they are erased. The marks that a collection is
+ * completely copied (`list/`) go before the copies (`copy/`), so that a crash in between leaves no such mark without
+ * its items.
+ */
 export const DATA_KEYS = [UNSENT_KEYS, "kvorum/list/", "kvorum/copy/", TRUST_KEYS, OWNER_KEY];
 
 /**
@@ -30,7 +37,10 @@ export function keyOf(kind: "copy" | "list" | "unsent", ...names: readonly strin
   return `${ALL_KEYS}${kind}/${names.map((name) => `${hex(sha256(utf8(name), NAME_BYTES))}/`).join("")}`;
 }
 
-/** The prefix that a record of unsent changes shares with the other records of its document. */
+/**
+ * Given the offline store's key of an entry of unsent changes, returns the prefix that all such entries of the same
+ * document share.
+ */
 export function documentOf(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
@@ -50,7 +60,7 @@ export interface Owner {
   readonly user?: string | null | undefined;
 }
 
-/** A document as it was last read. */
+/** A document as it was last read from the cluster, cached in the offline store. `cluster` is that cluster's ID. */
 export interface Copy {
   readonly sort: string;
   readonly read: ReadResult;
@@ -58,29 +68,33 @@ export interface Copy {
 }
 
 /**
- * The record of an editor's unsent changes. If the user has deleted the document, it has neither `edited` nor `input`.
+ * An editor's unsent changes, as one entry of the offline store. If the user has deleted the document, it has neither
+ * `edited` nor `input`.
  */
 export interface Unsent extends Owner, KeptValue {
-  /** Undefined in a record of release 0.6. */
+  /** Undefined in an entry that release 0.6 has written, which did not store the bucket's name. */
   readonly bucket: string | undefined;
   readonly key: Key;
   readonly base: Base;
   /** Why the last attempt to save was refused, if it was. */
   readonly refusal?: { readonly code: KvorumError["code"]; readonly message: string } | undefined;
-  /** A save that may have been sent. `isAll` says that it includes all of the record's changes. */
+  /**
+   * A save that may have been sent, and has had no response. `sentAtMs` is the time (`Date.now()`) from which its age
+   * is counted. `isAll` says that it includes all changes of this entry.
+   */
   readonly pending?:
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
     | undefined;
   /** Whether a delete of the document may have been sent. */
   readonly isDeleting: boolean;
   /**
-   * The record's trust key. While the store has an entry with this key, no save was sent that the record does not
-   * mention (keeper.ts).
+   * The key of a marker in the offline store (the trust key), which is deleted if a later write of these changes fails.
+   * While the marker exists, this entry is up to date: no save was sent that it does not mention (keeper.ts).
    */
   readonly trust: string;
 }
 
-/** Thrown for a record that is damaged or has an unknown format. */
+/** Thrown for a value in the offline store that is damaged or has an unknown format. */
 export class UnreadableRecord extends Error {}
 
 export function unreadableError({ message }: UnreadableRecord): Error {
@@ -88,8 +102,8 @@ export function unreadableError({ message }: UnreadableRecord): Error {
 }
 
 /**
- * A record is JSON followed by a list of byte arrays (blobs). In the JSON, a byte array is replaced by its index in
- * that list.
+ * The index of a byte array. A value in the offline store is JSON followed by a list of byte arrays (blobs), and in the
+ * JSON each byte array is replaced by its index in that list.
  */
 type Blob = number | undefined;
 type StoredRead = readonly [body: Blob, context: string, settings: string | null];
@@ -213,7 +227,10 @@ export class Records {
   }
 }
 
-/** Assigns an index to each byte array of a record. An array that is used in several places is stored once. */
+/**
+ * Assigns an index to each byte array of one value in the offline store. An array that is used in several places is
+ * stored once.
+ */
 class Blobs {
   readonly numbers = new Map<Uint8Array, number>();
 

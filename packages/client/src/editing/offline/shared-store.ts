@@ -1,19 +1,27 @@
-/** An offline store, with what all its clients have in common: its locks, and a way to tell each other what has happened. */
+/**
+ * An offline store, with what all its clients have in common: its locks, and a way to tell each other what has
+ * happened.
+ */
 import { ValidationError } from "../../base/errors.js";
 import { ON_CLEARED, RELEASE, type OfflineStore, type OwnStore } from "../../base/offline-store.js";
 import { indexedDbStore } from "./indexed-db.js";
 import { ProcessLocks, webLocks, type Locks } from "./locks.js";
 
-/** `part` is the prefix of the keys of the user whom an event concerns (user-stores.ts). */
+/**
+ * What one client of an offline store tells the others. `part` says which user's data the event concerns: it is the
+ * prefix of that user's keys in the store (user-stores.ts).
+ */
 export type StoreEvent =
-  /** Keys were removed that open editors may still need. */
+  /**
+   * The store has lost entries, for example because the browser has cleared it. Open editors must write theirs again.
+   */
   | { readonly kind: "cleared" }
-  /** A client has begun to erase its user's data, at this time of the device's clock. */
+  /** A client has begun to erase its user's data. `atMs` is when it began, as a value of `Date.now()`. */
   | { readonly kind: "erasing"; readonly part: string; readonly atMs: number }
-  /** The user gives up the unsent changes whose records begin with `prefix`. */
+  /** The user discards the unsent changes whose keys in the store begin with `prefix`. */
   | { readonly kind: "discard"; readonly part: string; readonly prefix: string };
 
-/** Never rejects. */
+/** A client's handler for the events of its offline store. It must not reject. */
 export type Listener = (event: StoreEvent) => Promise<void>;
 
 /**
@@ -28,7 +36,10 @@ const byStore = new WeakMap<OfflineStore, SharedStore>();
 
 export class SharedStore {
   readonly store: OwnStore;
-  /** The locks on records of unsent changes. Undefined in a page that has no Web Locks. */
+  /**
+   * The locks that let only one client at a time send an entry of unsent changes. Undefined in a page that has no Web
+   * Locks.
+   */
   readonly locks: Locks | undefined;
   readonly callsMax: number;
   readonly #clients = new Set<Listener>();
@@ -78,7 +89,10 @@ export class SharedStore {
     await this.store[RELEASE]?.().catch(() => {});
   }
 
-  /** Tells all clients except `from`. It waits for those in this process, but not for other tabs. */
+  /**
+   * Passes `event` to all clients of this store except `from`. It waits until those in this process have handled it,
+   * but not for other tabs.
+   */
   tell(event: StoreEvent, from: Listener): Promise<void> {
     this.#channel?.postMessage(event);
     return this.#tellHere(event, from);

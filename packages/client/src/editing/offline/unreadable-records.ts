@@ -1,12 +1,12 @@
 /**
- * Fetches the records of unsent changes for an opening editor, and reports those that cannot be read. Such records stay
- * on the device until the user discards them.
+ * Fetches the offline store's entries of unsent changes for an opening editor, and reports those that cannot be read.
+ * Such entries stay on the device until the user discards them.
  */
 import type { Outbox, Owned } from "./outbox.js";
 
 export class UnreadableRecords {
   #records: readonly Owned[] = [];
-  /** Why the store could not be searched, or a record could not be removed. */
+  /** Why the offline store could not be searched, or an unreadable entry could not be removed from it. */
   #failure: Error | undefined;
 
   constructor(
@@ -18,12 +18,15 @@ export class UnreadableRecords {
     return this.#failure ?? this.errorAt("");
   }
 
-  /** The error of the first unreadable record whose key in the store begins with `prefix`. */
+  /** The error of the first unreadable entry of unsent changes whose key in the store begins with `prefix`. */
   errorAt(prefix: string): Error | undefined {
     return this.#records.find(({ key, waiting }) => waiting && key.startsWith(prefix))?.waiting as Error | undefined;
   }
 
-  /** As `Outbox.take`, but `use` gets only the readable records, and none if the store fails. Never rejects. */
+  /**
+   * Finds the entries of unsent changes for an opening editor, like `Outbox.take`. But `use` gets only the readable
+   * entries, and none if the store fails. Never rejects.
+   */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
     const sort = (records: readonly Owned[]): void => {
       this.#records = records.filter(({ waiting }) => waiting instanceof Error);
@@ -35,8 +38,8 @@ export class UnreadableRecords {
     } catch (error) {
       this.#failure = error as Error;
       use([]);
-      // Retry later. The user may have made other changes by then, so the editor does not take the records, and they
-      // are sent in the background.
+      // Retry later. The user may have made other changes by then, so the editor does not take the entries that the
+      // retry finds. They are sent in the background.
       this.outbox.device.retryLater(() => void this.take(names, () => {}).then(this.changed));
     }
   }

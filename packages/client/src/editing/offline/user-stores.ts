@@ -1,7 +1,7 @@
 /**
- * Files the data in an offline store under its user, so that nobody is shown another user's copies (I1772). Each user
- * of a grant gets the keys with a prefix of their own. The keys without such a prefix belong to the user that their
- * owner record names, or to clients without a grant.
+ * Separates the data in an offline store by user, so that one user is never shown another user's documents (I1772). The
+ * keys of each user that a grant names get their own prefix. The keys without such a prefix belong to the user that the
+ * entry `kvorum/owner` names, or to clients without a grant.
  */
 import { hex, sha256, utf8 } from "#platform";
 import { PATIENCE_MS, type Tokens } from "../../connection/tokens.js";
@@ -10,10 +10,13 @@ import { NAME_BYTES, OWNER_KEY, type Owner, type Records } from "./records.js";
 import { ENTRIES, type OwnStore } from "../../base/offline-store.js";
 
 const USERS_KEYS = "kvorum-users/";
-/** Names the user whose data a client opens if its token function fails, as it does offline. */
+/**
+ * The key of the entry that names the last user of this offline store. A client opens that user's data if the program's
+ * token function fails, as it does offline, so that no token says who the user is.
+ */
 const LAST_USER_KEY = `${USERS_KEYS}last`;
 
-/** What a client has while its user is signed out. */
+/** The store that a client uses while no user is signed in. It is always empty, and drops all writes. */
 const EMPTY: OwnStore = {
   get: async () => undefined,
   put: async () => {},
@@ -22,10 +25,16 @@ const EMPTY: OwnStore = {
 };
 
 export class UserStores {
-  /** What the keys of the client's user begin with, once {@link own} has chosen them. */
+  /**
+   * The prefix of the offline store's keys for this client's user, once {@link own} has chosen it. Empty if the user's
+   * keys have no prefix.
+   */
   prefix = "";
   #own: Promise<OwnStore> | undefined;
-  /** Whether the token function has returned, failed, or taken too long. */
+  /**
+   * Resolves when the first call of the program's token function has returned, failed, or taken too long. The token
+   * says whose data to open.
+   */
   #asked: Promise<unknown> | undefined;
 
   constructor(
@@ -47,13 +56,15 @@ export class UserStores {
     }));
   }
 
-  /** Notes again that the client's user was the last one here, after the store has lost its keys. */
+  /**
+   * Writes the entry that names this client's user as the store's last user. Call it after the store has been cleared.
+   */
   async remember(): Promise<void> {
     const user = this.tokens.lastUser ?? this.tokens.user;
     if (user !== undefined) await this.store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
   }
 
-  /** Removes the note that the client's user was the last one here. */
+  /** Removes the entry that names the store's last user, if it names this client's user. */
   async forget(): Promise<void> {
     if ((await this.#ownerAt(LAST_USER_KEY))?.user === this.tokens.lastUser) await this.store.delete(LAST_USER_KEY);
   }
@@ -70,7 +81,7 @@ export class UserStores {
     const [first, last] = await Promise.all([this.#ownerAt(OWNER_KEY), this.#ownerAt(LAST_USER_KEY)]);
     const isKnown = tokens.current !== undefined || tokens.lastUser !== undefined;
     const user = isKnown ? (tokens.lastUser ?? null) : (last ?? first)?.user;
-    // The client accepts only this user's grants from now on.
+    // The client is about to open this user's data, so from now on it must accept only this user's grants.
     if (typeof user === "string") tokens.user ??= user;
     if (isKnown && user !== (last?.user ?? null)) await store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
     const isFirst = first === undefined ? typeof user !== "string" : first.user === undefined || first.user === user;
@@ -84,7 +95,8 @@ export class UserStores {
     try {
       return bytes ? this.records.owner(bytes) : undefined;
     } catch {
-      // Nothing is lost without this entry, because each record of unsent changes also names its cluster and user.
+      // Treat a damaged entry as missing. It is not essential, because each entry of unsent changes also names its
+      // cluster and user.
       return undefined;
     }
   }
