@@ -1,4 +1,7 @@
-/** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
+/**
+ * A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client
+ * (Dynamo §4.4).
+ */
 import { markRaw } from "../base/reactivity.js";
 import { contextText } from "../base/results/context-text.js";
 import { ConflictError } from "../base/errors.js";
@@ -96,8 +99,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Reads a key. Returns undefined if it has no value.
-   * @throws ConflictError if the key has several versions and the resolver leaves the choice to a person; also QuorumNotMetError,
-   * TimeoutError, …
+   * @throws ConflictError if the key has several versions and the resolver leaves the choice to a person; also
+   * QuorumNotMetError, TimeoutError, …
    */
   get(key: Key, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
   get(key: Key, options?: ResolveOptions<T>): Promise<Found | undefined>;
@@ -140,8 +143,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Reads many keys. The result has one entry for each key, in the order of `keys`; a key that fails does not reject the whole call. The
-   * number of parallel reads depends on the size of the values. `timeout` applies to each key, from the moment when its read is sent.
+   * Reads many keys. The result has one entry for each key, in the order of `keys`; a key that fails does not reject
+   * the whole call. The number of parallel reads depends on the size of the values. `timeout` applies to each key, from
+   * the moment when its read is sent.
    */
   getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Found>[]> {
     options = copyOfOptions("get", options);
@@ -150,8 +154,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own earlier writes of the key, and nothing that
-   * others wrote; with a `context` of `undefined` or `null`, nothing at all. To change a value that depends on the old one, use `update`.
+   * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own
+   * earlier writes of the key, and nothing that others wrote; with a `context` of `undefined` or `null`, nothing at
+   * all. To change a value that depends on the old one, use `update`.
    */
   async put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
@@ -213,7 +218,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     try {
       if (options !== NO_OPTIONS) options = withPlainContext(taken("delete", options, key));
       if (options.context === null) {
-        // The cluster would take a delete with an empty context for one without a condition.
+        // A `context` of null says that the caller has seen no version, so no value may be deleted. The cluster would
+        // take an empty context for a missing one, and delete every version. So only read here, and send the delete
+        // only to purge a key that has no value.
         const { signal, timeout, sloppy } = options;
         const { siblings } = await this.#versions.read(key, { signal, timeout, sloppy });
         if (siblings.length > 0 || !("purge" in options && options.purge))
@@ -295,8 +302,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Lists all keys of the bucket in the cluster, in no particular order. A key that exists during the whole listing appears exactly
-   * once, also if it has many items.
+   * Lists all keys of the bucket in the cluster, in no particular order. A key that exists during the whole listing
+   * appears exactly once, also if it has many items.
    */
   keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
     return keysOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
@@ -330,9 +337,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Runs a worker of the subscription `name`, until `signal` aborts (docs/guide/subscriptions.md). The cluster stores how
-   * far the workers have got, and `handler` gets each key's last state, or its delete, at least once.
-   * @throws KvorumError `subscription-ended` if no worker has run it for `keep`, and `not-found` if it is deleted.
+   * Runs a worker of the subscription `name`, until `signal` aborts (docs/guide/subscriptions.md). The cluster stores
+   * how far the workers have got, and `handler` gets each key's last state, or its delete, at least once.
+   * @throws KvorumError `subscription-ended` if no worker has run the subscription for as long as the option `keep`
+   * says, and `not-found` if the subscription is deleted.
    */
   subscribe(
     name: string,
@@ -408,7 +416,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     return conflictsOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
   }
 
-  /** Whether a caught error is a conflict in this bucket. Its `paths`, `merged` and `siblings` then have the types of the bucket's values. */
+  /**
+   * Whether a caught error is a conflict in this bucket. Its `paths`, `merged` and `siblings` then have the types of
+   * the bucket's values.
+   */
   isConflict(error: unknown): error is ConflictError<T> {
     return error instanceof ConflictError && error.bucket === this.name;
   }

@@ -248,7 +248,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     });
   }
 
-  /** Lists all keys of the bucket, in no particular order. A key that exists during the whole listing appears exactly once, also if it has many items. */
+  /**
+   * Lists all keys of the bucket, in no particular order. A key that exists during the whole listing appears exactly
+   * once, also if it has many items.
+   */
   async *keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
     yield* keysOf(this.registers.transport, this.name, await this.registers.listing("keys", options));
   }
@@ -291,7 +294,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     return this.#count(index, undefined, options);
   }
 
-  /** Without an index, it counts a range of the collection `key`. */
+  /**
+   * Counts the matches in `index`: in the whole bucket, or in the collection `key` if that is given. Without an index,
+   * it counts a range of that collection's items.
+   */
   async #count(
     index: string | undefined,
     key: string | undefined,
@@ -380,7 +386,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     const { registers } = this;
     const isOrdered = isOfItems || registers.options.ordered === true || Boolean(key && prefix);
     // A new watch with both `key` and `prefix` filters by sort key, and members reject that unless the bucket is
-    // ordered. So it creates even a deleted bucket again, which other watches do not.
+    // ordered. Such a watch therefore creates the bucket again even if it was deleted. Other watches leave a deleted
+    // bucket as it is.
     const check = key && prefix && !cursor ? "confirm" : "confirmUnlessDeleted";
     return registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
   }
@@ -401,8 +408,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
         typeof first === "string"
           ? this.#count(first, scope.key, options)
           : this.#count(undefined, scope.key, first ?? {}),
-      // These replace the generic `watch`, `subscribe` and `live` of collections, because they must make the bucket ordered if they
-      // create it.
+      // These replace the generic `watch`, `subscribe` and `live` of collections, because they must make the bucket
+      // ordered if they create it.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
       subscribe: (name, handler, options) => this.#subscribe(name, handler, { ...options, ...scope }, true),
       live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),

@@ -1,4 +1,7 @@
-/** The type of a consistent bucket's collections: the items of one key in an ordered bucket. buckets/items.ts implements it. */
+/**
+ * The type of a consistent bucket's collections: the items of one key in an ordered bucket. calls/items.ts implements
+ * it.
+ */
 import type { CountOptions } from "../calls/count.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";

@@ -1,4 +1,4 @@
-/** The type of a collection of documents: those of one key in an ordered bucket. buckets/items.ts implements it. */
+/** The type of a collection of documents: those of one key in an ordered bucket. calls/items.ts implements it. */
 import type { CountOptions } from "../calls/count.js";
 import type { WithCursor } from "../calls/cursors.js";
 import type { Duration } from "../base/durations.js";
@@ -72,7 +72,7 @@ export interface DocumentCollection<
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /**
    * Like `Documents.find`, for an index with `local: true`. It lists only this collection's documents, and asks only
-   * its replicas.
+   * the replicas of the collection's key.
    */
   find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
   /**

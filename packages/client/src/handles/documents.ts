@@ -163,8 +163,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    * Only the differences are applied, and the changes of others stay. A save keeps the expiry, unless the call or
    * `kv.documents` has a `ttl`.
    *
-   * Each read is good for one save, which applies once however often it is sent. To save a further edit of `value`,
-   * pass the result as the next `base`.
+   * Each read can be the starting point of only one save. That save takes effect once, even if you send it again. To
+   * save a further edit of `value`, pass the result as the next `base`.
    * @throws ValidationError `context-used` if a different save has come from the same read.
    */
   put(key: Key, value: T | In, options: SaveOptions = NO_OPTIONS): Promise<Written> {
@@ -222,7 +222,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     });
   }
 
-  /** Reads many keys. The result has one entry for each, in their order; a key that fails does not reject the whole call. */
+  /**
+   * Reads many keys. The result has one entry for each, in their order; a key that fails does not reject the whole
+   * call.
+   */
   getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<GetOutcome<Document<T>>[]> {
     options = copyOfOptions("documents.get", options);
     const paced = this.#paced();
@@ -302,7 +305,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     unreadable.throwIfAny();
   }
 
-  /** Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). */
+  /**
+   * Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts
+   * (docs/guide/watch.md).
+   */
   async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Document<T>>, void> {
     checkOptions(taken("documents.watch", options));
     yield* watchOf(this.#sourceFor(options), options);
@@ -349,7 +355,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     });
   }
 
-  /** Without an index, it counts a range of the collection `key`. */
+  /**
+   * Counts the matches in `index`: in the whole bucket, or in the collection `key` if that is given. Without an index,
+   * it counts a range of that collection's items.
+   */
   async #count(index: string | undefined, key: string | undefined, options: FindOptions<bigint>): Promise<number> {
     const isRange = index === undefined && key !== undefined;
     options = copyOfOptions(isRange ? "count" : "documents.count", options);

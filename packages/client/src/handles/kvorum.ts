@@ -75,7 +75,7 @@ export interface ConnectOptions extends ClientDefaults {
    *
    * You can also pass a function that returns one. It is called at the start, and again when the token has expired or
    * the grant lacks a permission. Calls and watches then continue with the new token. A grant for a different user than
-   * the first is rejected.
+   * the first grant named is rejected.
    */
   readonly token?: Token | undefined;
   /** The certificates for a cluster that uses TLS. */
@@ -180,7 +180,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns a typed bucket. The codec or the schema determines the type of values. If the bucket or the client has a resolver, reads return one value.
+   * Returns a typed bucket. The codec or the schema determines the type of values. If the bucket or the client has a
+   * resolver, reads return one value.
    */
   bucket<T, In = never>(
     name: string,
@@ -251,7 +252,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     return ordered === true && !consistent ? new OrderingTransport(inner, this.#orders) : inner;
   }
 
-  /** Checks the options that all kinds of bucket share, adds the client's defaults, and converts durations once for all calls. */
+  /**
+   * Checks the options that all kinds of bucket share, adds the client's defaults, and converts durations once for all
+   * calls.
+   */
   #complete<T>(
     call: "documents" | "bucket" | "consistentBucket",
     options: BucketDefaults & BucketModel,
@@ -376,8 +380,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Deletes a bucket for all programs: its keys, its settings, and their overwritten values and undo records. This can't be undone. The
-   * name can be used again at once, with the default settings.
+   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and what the
+   * conflict inbox keeps to undo a resolution in it. This can't be undone. The name can be used again at once, with the
+   * default settings.
    */
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("deleteBucket", options));
@@ -400,8 +405,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * @internal Registers a Yjs provider, so that `close` saves and closes it like an editor. This is a method because
-   * the installed entry point `kvorum/yjs` shares no module with the client, and so cannot import the registry.
+   * @internal Adds a Yjs provider to the client's list of open editors, so that `close` saves and closes it. The
+   * returned function removes it again. This is a method because the installed entry point `kvorum/yjs` shares no
+   * module with the client, and so cannot import that list.
    */
   noteOpen(editor: OpenEditor): () => void {
     return this.#transport.state.editors.add(editor);

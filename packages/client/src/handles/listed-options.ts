@@ -1,6 +1,6 @@
 /**
- * Ties the table of options (options/calls.ts) to the calls' types. It has no code, and fails to compile if a type has an
- * option that the table would refuse.
+ * Checks that the table of the options which each call accepts (options/calls.ts) agrees with the calls' TypeScript
+ * types. This file has no runtime code, and fails to compile if a type has an option that the table would refuse.
  */
 import type { CountOptions } from "../calls/count.js";
 import type { LiveOptions } from "../calls/live.js";
@@ -81,7 +81,10 @@ interface OptionsOfCalls {
 
 type NamesIn<Options> = Options extends unknown ? keyof Options & string : never;
 
-/** Each option that a call's type has and its row lacks, as in `put: purge`. */
+/**
+ * Each option that a call's TypeScript type has, but that the table `CALLS` does not list for the call, as in `put:
+ * purge`. It must be `never`, or the call would reject that option at runtime.
+ */
 type Unlisted = {
   [Call in CallName]: `${Call}: ${Exclude<NamesIn<OptionsOfCalls[Call]>, (typeof CALLS)[Call][number]>}`;
 }[CallName];

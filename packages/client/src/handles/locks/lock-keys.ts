@@ -34,8 +34,9 @@ export interface LockKeys {
   /** Whether a request that has failed with this error may succeed later. */
   isPassing(error: unknown): boolean;
   /**
-   * Whether an error of a renewal means that no later renewal can succeed, as with a revoked token. This is true of
-   * only a few of the errors that `isPassing` excludes. A full disk, for example, may be freed before the lock expires.
+   * Whether this error, from a renewal of a lock, means that no later renewal can succeed, as with a revoked token.
+   * Most errors that are not temporary (see `isPassing`) are still not final. A full disk, for example, may be freed
+   * before the lock expires.
    */
   isFinal(error: unknown): boolean;
 }

@@ -1,5 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** A lock that this program holds: a key of a consistent bucket, which expires unless its holder renews it (decision 70). */
+/**
+ * A lock that this program holds: a key of a consistent bucket, which expires unless its holder renews it (decision
+ * 70).
+ */
 import { markRaw } from "../../base/reactivity.js";
 import { errorAt } from "../../base/error-at.js";
 import { KvorumError, reasonOf } from "../../base/errors.js";
@@ -16,8 +19,8 @@ export interface Lease {
   readonly ttl: number;
   readonly version: string;
   /**
-   * The time since that write was started. The cluster counts the TTL from a later moment, so this errs on the safe
-   * side.
+   * The time since the client began the write that last acquired or renewed the lock. The cluster counts the TTL from a
+   * later moment, so by this measure the lease ends before the lock really expires.
    */
   readonly age: Age;
 }
@@ -31,8 +34,8 @@ const RETRY = 0.05;
 const LAPSE = 0.9;
 const RENEWAL_TIMEOUT_MAX_MS = 5_000;
 /**
- * How often the holder checks, at least, whether its lease has expired. One long timer would not do, because timers
- * stand still while a laptop sleeps.
+ * The longest interval, in milliseconds, between two checks of whether the holder's lease has expired. One long timer
+ * would not do, because timers stand still while a laptop sleeps.
  */
 const LAPSE_LOOK_MS = 1_000;
 
@@ -118,8 +121,8 @@ export class Lock implements AsyncDisposable {
   }
 
   #renewAfter(ms: number): void {
-    // Renew in a microtask, and not inside the timer's callback. A test's fake timers may be in the middle of a long
-    // jump, at whose end the lock should have expired.
+    // Renew in a microtask, and not inside the timer's callback. A test may be advancing fake timers by more than the
+    // TTL in one call, to let the lock expire, and a renewal in the middle of that jump could prevent it.
     const renew = (): void => void (this.#renewing = Promise.resolve().then(() => this.#renew()));
     this.#renewal = unref(setTimeout(renew, Math.max(0, ms)));
   }

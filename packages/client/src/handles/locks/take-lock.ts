@@ -31,13 +31,14 @@ export interface LockWaitOptions extends LockOptions {
 
 const TTL_DEFAULT_SECONDS = 30;
 /**
- * How long the last attempt to acquire a lock may run beyond the timeout. If the program gave up and exited during that
- * attempt's write, the lock could stay taken for a whole TTL.
+ * How many milliseconds the last attempt to acquire a lock may run beyond the timeout. If the program gave up and
+ * exited during that attempt's write, the lock could stay taken for a whole TTL.
  */
 export const LOCK_GRACE_MS = 250;
 /**
- * Decides which error a timeout reports. If the last attempt has been pending for longer than this, the error says that
- * there was no response. Otherwise it gives the reason for which the previous attempt failed, such as another holder.
+ * Decides which error is reported when the wait for a lock times out. If the last attempt to acquire the lock has been
+ * pending for more than this many milliseconds, the error says that there was no response. Otherwise it gives the
+ * reason for which the previous attempt failed, such as another holder.
  */
 const OBSTACLE_FRESH_MS = 1_000;
 /** The longest delay that `setTimeout` supports. A timer with a longer one fires at once. */
@@ -127,7 +128,7 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
         const isRecent = performance.now() - begunMs < OBSTACLE_FRESH_MS;
         if (unanswered.size > 0) reject(new TimeoutError("write", timeout, { effect: "unknown" }));
         else reject((isRecent ? obstacle : undefined) ?? new TimeoutError("read", timeout));
-        // The attempt continues in the background. If its write still acquires the lock, it sees this abort and
+        // The attempt continues in the background. If its write still acquires the lock, `tryLock` sees this abort and
         // releases the lock.
         over.abort();
       };

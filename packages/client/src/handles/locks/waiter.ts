@@ -8,24 +8,28 @@ import { hashOfText } from "../../base/primitives.js";
 import { timeOutAfter } from "../../base/waits/time.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 
-/** A waiter polls the lock with random pauses, whose upper bound grows from this to `PAUSE_MAX_MS`. */
+/**
+ * A waiter polls the lock with random pauses, whose upper bound grows from this many milliseconds to `PAUSE_MAX_MS`.
+ */
 const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
 /**
- * The pause between polls includes this fraction of the time that the waiters ahead are expected to take. It also
- * includes `STILL_SHARE` of the time for which the queue has not moved.
+ * A waiter's pause between two polls of a lock includes this fraction of the time that the waiters ahead of it are
+ * expected to take, so that waiters far back in the queue poll less often. The pause also includes the fraction
+ * `STILL_SHARE` of the time since the head of the queue last changed.
  */
 const EXPECTED_SHARE = 0.35;
 const STILL_SHARE = 0.2;
 /**
- * A waiter creates a queue only after it has waited for this long, because a shorter wait is not worth the writes. A
- * queue that has moved within this time counts as moving.
+ * If a lock has no queue of waiters yet, a waiter creates one only after it has waited for this many milliseconds,
+ * because a shorter wait is not worth the writes. Also, a queue counts as advancing if its head has changed within this
+ * time.
  */
 const SHORT_WAIT_MS = 100;
 const QUEUE_TTL_SECONDS = 60;
 /**
- * The longest that a waiter waits for a request on the queue's key. That key has other owners than the lock, and they
- * may be down.
+ * The longest that a waiter waits, in milliseconds, for a request on the key that stores the lock's queue. That key has
+ * other replicas than the lock's own key, and their being down must not keep the waiter from the lock.
  */
 const QUEUE_PATIENCE_MS = 100;
 
@@ -37,15 +41,16 @@ type QueuedWaiter = readonly [id: string, ticket: number];
 
 export class Waiter {
   /**
-   * The holder IDs of this waiter's attempts whose write is pending or has ended with an error. Such a write may still
-   * have acquired the lock, so a lock with one of these IDs is this waiter's own.
+   * Each attempt to acquire the lock writes a new random ID as the lock's value. These are the IDs of this waiter's
+   * attempts whose write is pending or has ended with an error. Such a write may still have acquired the lock, so a
+   * lock with one of these IDs is this waiter's own.
    */
   readonly unanswered = new Set<string>();
   readonly #key: string;
   readonly #id = Math.random().toString(36).slice(2, 12);
   /**
-   * This waiter's position number: one more than the highest in the queue when it first joined. If its entry expires or
-   * is removed, it joins again with the same ticket, and so keeps its position.
+   * This waiter's position number in the lock's queue: one more than the highest that the queue had when the waiter
+   * first joined. If its entry expires or is removed, it joins again with the same ticket, and so keeps its position.
    */
   #ticket: number | undefined;
   #isListed = false;
@@ -54,14 +59,15 @@ export class Waiter {
   /** When the waiter at the head of the queue last changed, or else when this waiter began to wait. */
   #movedMs = performance.now();
   /**
-   * The estimated time for the queue to advance by one position. It at most doubles with each observation. Otherwise,
-   * after one long hold, all waiters would pause for so long that they are late for their turn.
+   * The estimated time for the lock's queue to advance by one position, from which the pause between polls is computed.
+   * It at most doubles with each observation. Otherwise, after one holder has had the lock for long, all waiters would
+   * pause for so long that they are late when the lock is free for them.
    */
   #placeMs = 2 * PAUSE_FIRST_MS;
   /**
-   * For about how long this waiter has seen the lock free, while the same other waiter was at the head of the queue.
-   * That suggests that the other waiter is dead. Calls that ignore the queue, such as `tryLock`, may have held the lock
-   * between two polls.
+   * For about how long this waiter has seen the lock free, while the same other waiter was at the head of the queue. A
+   * long time suggests that the other waiter is dead, since it would have taken the lock. It is only an estimate,
+   * because calls that ignore the queue, such as `tryLock`, may have held the lock between two polls.
    */
   #idleMs = 0;
   #lookedMs = 0;
@@ -119,9 +125,10 @@ export class Waiter {
 
   /**
    * Removes this waiter from the queue after it has acquired the lock. It also removes the waiters that it has
-   * overtaken, if they seem dead; any that are alive join again. After a short timeout, that can only be a guess. But
-   * without the guess, the dead entries would stay, and every call with a short timeout would wait for them in vain.
-   * Never rejects.
+   * overtaken, if they seem dead; any that are alive join again. A waiter with a short timeout has not watched them for
+   * long enough to know, and assumes that they are dead if it has never seen the lock held or the queue advance.
+   * Otherwise the dead entries would stay, and every call with a short timeout would wait for them in vain. Never
+   * rejects.
    */
   leave(): Promise<void> {
     const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
@@ -202,9 +209,9 @@ export class Waiter {
 
 /**
  * How long the lock must stay free before a waiter assumes that the `ahead` waiters before it are dead, and takes the
- * lock. The head of the queue may need a whole polling pause to notice the free lock, and this waiter may overestimate
- * the time by another pause. The second and third in the queue get the same head start over those behind them, so the
- * order survives two dead waiters.
+ * lock. Each position adds two of the longest polling pauses: a waiter ahead may need one to notice the free lock, and
+ * this waiter may overestimate by another how long the lock has been free. Only three positions are counted, so the
+ * waiters still get the lock in their order if the first two are dead.
  */
 function patienceMsAt(ahead: number): number {
   return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));

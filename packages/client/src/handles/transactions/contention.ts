@@ -6,7 +6,10 @@
  */
 
 const RUNS_MAX = 16;
-/** The fraction of a transaction's timeout after which its pauses between runs are shortest. */
+/**
+ * A transaction that has lost a race pauses before it runs its function again. The pauses shrink as it gets older, so
+ * that it does not starve, and are shortest once it has used this fraction of its timeout.
+ */
 const URGENT = 0.5;
 
 /**

@@ -10,7 +10,8 @@ const TURN_MS = 500;
 
 export interface KeyTurn {
   /**
-   * Resolves when the transactions that were queued earlier for these keys have finished, or have used up their time.
+   * Resolves when the transactions that were queued earlier for these keys have finished. One that is still running
+   * after `TURN_MS` at the head of the queue counts as finished.
    */
   readonly begun: Promise<void>;
   end(): void;

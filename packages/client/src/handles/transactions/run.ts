@@ -38,14 +38,20 @@ export type Send = (operations: readonly Operation[]) => Promise<Transacted>;
 
 export interface RunOptions {
   readonly deadline: Deadline;
-  /** The client's `closed` signal. A bucket belongs to this client if its transport has the same signal. */
+  /**
+   * The `closed` signal of the client that runs the transaction. It serves as that client's identity: a bucket is
+   * accepted only if its transport has the same signal.
+   */
   readonly closed: AbortSignal;
   readonly send: Send;
-  /** The run adds to this set the buckets that must be made ordered, if the transaction has to create them. */
+  /**
+   * The names of the buckets that must be created as ordered buckets if they do not exist yet, for example because the
+   * function uses a sort key in them. The `Run` adds to this set as the function uses buckets.
+   */
   readonly ordered: Set<string>;
   /**
-   * The run adds to this set the declared indexes of each bucket that it uses, so that its requests can wait until
-   * those are checked.
+   * The index declarations (the option `indexes`) of the buckets that the function has used. The `Run` adds to this
+   * set, and the transaction's requests first wait until the client has checked that the cluster has those indexes.
    */
   readonly declarations: Set<Declaration>;
 }
@@ -68,7 +74,8 @@ export class Run implements Transaction {
   readonly named = new Map<string, Names>();
   /**
    * The items that the function has addressed in two ways: by the key alone, and with the empty sort key. Both forms
-   * share one entry in the other maps, so `finish` validates the second form separately.
+   * share one entry in the other maps, so only one may get sent. A bucket that is not ordered must reject the form with
+   * the sort key, so `finish` sends that separately.
    */
   readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
@@ -78,14 +85,17 @@ export class Run implements Transaction {
    * undefined after a delete.
    */
   readonly #given = new Map<string, Kept | undefined>();
-  /** The value that `get` has last returned for each key. A put of that key is encoded as an edit of it. */
+  /**
+   * The value that `get` has last returned for each key. With a schema, a put of that key is encoded as an edit of this
+   * value, so that the stored parts which the program has not changed are kept.
+   */
   readonly #sources = new Map<string, Source>();
   /**
    * The keys that `preload` has read, in case the function asks for them. They belong to the same snapshot as `#reads`,
    * and move there when they are used.
    */
   readonly #spare = new Map<string, Found>();
-  /** Each key that the function has tried to read. */
+  /** Each key that the function has tried to read. If the function must run again, `preload` reads them all at once. */
   readonly #asked = new Map<string, Names>();
   /** The keys that the function has asked for, and that the next request will read. */
   readonly #wanted = new Map<string, Names>();
@@ -124,8 +134,8 @@ export class Run implements Transaction {
       const { results } = await send(keys.map((each) => ({ op: "get", ...namesIn(each) })));
       for (const [at, each] of keys.entries()) this.#spare.set(nameOf(each), { ...namesIn(each), ...results[at] });
     } catch (error) {
-      // If the values are too large for one request, continue without them, and the function reads them in several. The
-      // earlier run had not seen the sizes of all of them.
+      // If the values are too large for one request, skip the preloading, and let the function read them in several
+      // requests. `canBePreloaded` could not foresee that, because the earlier run had not received all of the values.
       if (!(error instanceof KvorumError && error.code === "too-large")) throw error;
     }
   }
@@ -180,8 +190,8 @@ export class Run implements Transaction {
   }
 
   /**
-   * What a timeout would be blamed on: `read` while the function is waiting for the cluster, and otherwise the function
-   * itself (`change`).
+   * What the transaction is waiting for right now, which the error names if it times out: `read` while a read from the
+   * cluster is pending, and otherwise `change`, which stands for the program's function.
    */
   get waitsFor(): Wait {
     return this.#isFetching ? "read" : "change";
@@ -199,7 +209,7 @@ export class Run implements Transaction {
   async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
     const { failed, results } = await send(operations);
     // If several keys have changed, take the smallest name, so that all clients choose the same key, in whichever order
-    // they use them.
+    // they use them. That key selects the member that queues the clients' next attempts.
     this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
     return results;
   }
@@ -230,7 +240,8 @@ export class Run implements Transaction {
     this.end();
     if (this.#isUsedLate) refuse(ENDED);
     // An item that was addressed both with and without the empty sort key may have been sent only without it. Send it
-    // with the sort key too, because a bucket that is not ordered must reject that (I436).
+    // with the sort key too, so that a bucket that is not ordered rejects the transaction, as it must for any sort key
+    // (I436).
     if (this.#twiceNamed.size > 0) await this.#options.send([...this.#twiceNamed.values()].map(checkOf));
   }
 

@@ -18,7 +18,8 @@ export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wai
   for (let isFirst = true; ; isFirst = false) {
     try {
       if (!isFirst) await pause(PAUSE_MS, deadline.ends);
-      // The machine may have been suspended during the pause, for so long that a retry could apply the commit twice.
+      // The machine may have been suspended during the pause, for so long that the cluster has forgotten the commit's
+      // idempotency key. A retry could then apply the commit twice.
       if (isInDoubt && now() - begunMs > REPEAT_MAX_MS) throw deadline.over("write");
       return await send();
     } catch (error) {

@@ -72,7 +72,8 @@ export class Transactions {
       const names = [...run.named.keys()];
       const isTaken = this.#turns.isTaken(names);
       const wouldLose = this.#turns.mayChange(run.namesRead);
-      // If the function must run again, it may write different keys, so count all its keys as written.
+      // If the function is going to run again, it may then write other keys than this time. So tell the queue that any
+      // key it has used may be written.
       turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
       if (wouldLose) return false;
       if (isTaken) await deadline.within("turn", turn.begun);
@@ -93,13 +94,13 @@ export class Transactions {
         earlier = run;
         isWriter ||= run.namesWritten.length > 0;
         turn ??= this.#turns.take([...run.named.keys()]);
-        // Faster writers could change a key between this transaction's reads and its commit forever. A reservation
-        // makes them wait during the next run.
+        // Faster writers could keep changing a key between this transaction's reads and its commit, so that it never
+        // commits. So the next run reserves its keys, which makes other writers wait from its reads until its commit.
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
         reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
-        // The first failure may be caused by another transaction of this client, so wait for those that are queued
-        // ahead. Later failures are caused by other clients, so back off. With a reservation no pause is needed,
-        // because the member queues the next read.
+        // The first failed run may have lost to another transaction of this client, so wait for those that are queued
+        // ahead on the same keys. Later runs have lost to other clients, so back off. If the next run reserves its
+        // keys, no pause is needed, because the member that grants the reservation queues its read.
         const nowMs = now();
         if (losses === 0) await deadline.within("turn", turn.begun);
         else if (reservation === undefined)
@@ -179,8 +180,8 @@ export class Transactions {
 }
 
 /**
- * Rewrites a node's error that begins with "operation 3", so that it names that operation's bucket and key. The program
- * has never seen these numbers.
+ * Rewrites a node's error that begins with the index of an operation in the request, such as "operation 3", so that it
+ * names that operation's bucket and key instead. The program has never seen these indexes.
  */
 function withKeyNamed(error: unknown, operations: readonly Operation[]): unknown {
   if (!(error instanceof KvorumError)) return error;

@@ -1,7 +1,8 @@
 /**
- * The option `base`: a result of a read or a write, from which a save starts (I1682). Besides the context, the save
- * needs the value as it was then, because programs change `value` in place. So each result keeps that JSON, and a JSON
- * copy of the result has it in the field `json`, as a result in Python does.
+ * Implements the option `base` of a document's `put`: the result of an earlier read or write, of which the put's value
+ * is an edit. Besides that result's context, the put needs the value as it was then, because programs change `value` in
+ * place. So each result keeps that JSON, and a JSON copy of the result has it in the field `json`, as a result in
+ * Python does (I1682).
  */
 import { textOf } from "../../base/primitives.js";
 import type { Codec } from "../../values/codecs/codec.js";
@@ -11,7 +12,10 @@ import { ValidationError } from "../../base/errors.js";
 import { utf8 } from "#platform";
 import type { BaseOption, SaveBase } from "../../options/documents.js";
 
-/** Makes a result usable as a `base`. It stays a plain object, whose `toJSON` is not enumerable. */
+/**
+ * Makes a result usable as the option `base` of a later `put`, by attaching the JSON (`bytes`) that its value had when
+ * it was returned. The result stays a plain object: the JSON is returned by a `toJSON` that is not enumerable.
+ */
 export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, bytes: Uint8Array): R {
   const json = textOf(bytes);
   return Object.defineProperty(result, "toJSON", {
@@ -22,15 +26,21 @@ export function asBase<R extends SaveBase>(result: R, codec: Codec<unknown>, byt
   });
 }
 
-/** The read that a write follows. */
+/** The earlier read that a write of a document is based on, as the option `base` or `context` gives it. */
 export interface Followed {
-  /** Undefined if the write follows no read, and `null` if its read found nothing. */
+  /**
+   * The causal context of that earlier read. Undefined if the write is based on no read, and `null` if the read found
+   * no document.
+   */
   readonly context: string | null | undefined;
-  /** The value that was read, if the program has passed it along. */
+  /** The JSON of the value as it was read, if the program has passed the read's result as the option `base`. */
   readonly json?: Uint8Array | undefined;
 }
 
-/** @throws ValidationError if `base` is no result, or comes together with `context`. */
+/**
+ * Finds the read that a write is based on, from its option `base` or `context`.
+ * @throws ValidationError if `base` is not the result of a read or write, or if both options are given.
+ */
 export function followedBy(
   codec: Codec<unknown>,
   options: BaseOption & { readonly context?: string | null | undefined },
@@ -46,8 +56,9 @@ export function followedBy(
 }
 
 /**
- * Whether the program sees exactly this JSON. A copy of a result may travel to a browser and back, so it must neither
- * reveal nor bring in a field that the schema hides. The save of such a document relies on its context alone.
+ * Whether the value that the schema shows the program equals the stored `json`, so that a result may carry that JSON. A
+ * copy of a result may travel to a browser and back, so it must neither reveal a field that the schema hides, nor let
+ * the browser set one. If this is false, a put that is based on the result uses only its context.
  */
 function isShownAsStored(codec: Codec<unknown>, json: string): boolean {
   try {

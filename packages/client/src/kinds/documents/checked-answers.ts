@@ -16,8 +16,9 @@ import { shownBy, type View } from "./view.js";
 export type Answered = readonly (readonly [path: string, value: unknown])[];
 
 /**
- * Converts the values passed to `decide` into the form in which they are stored. One that equals a conflicting value
- * has that form already. Any other is treated as an edit of what the document showed at its path.
+ * Converts the values that the program has passed to `decide` from the form that the schema shows into the form that is
+ * stored. A value that equals one of the conflicting values has the stored form already. Any other is treated as an
+ * edit of what the document showed at its path.
  */
 export async function storedAnswers<T>(
   codec: Codec<T>,

@@ -17,10 +17,17 @@ import { ofEdits, recall, type Facts } from "../../values/merging/memory.js";
 
 type Draft = Facts["draft"];
 
-/** Separates a draft's suffix from the cluster's context, which never contains this character. */
+/**
+ * Separates the cluster's causal context, which never contains this character, from the random suffix that
+ * `draftContext` appends to it.
+ */
 const MARK = ".";
 
-/** Remembers a draft, and returns a new context for it. `context` is that of the shared write. */
+/**
+ * Returns a causal context for a *draft*: the result of an update that shared its write with later updates, and so was
+ * never stored. It is `context`, that of the shared write, with a random suffix under which this process remembers the
+ * draft.
+ */
 export function draftContext(context: string, draft: Draft): string {
   const name = context + MARK + randomUUID();
   ofEdits.remember(name, "draft", draft, Math.max(draft.seen.length, draft.written.length));
@@ -32,15 +39,17 @@ export function isOfDraft(context: unknown): context is string {
 }
 
 /**
- * Removes a draft's suffix, which leaves the context that the cluster knows. Any other context is returned as it is.
+ * Returns the causal context as the cluster knows it, without the suffix that `draftContext` has added for an update
+ * that shared its write with later ones. A context without such a suffix is returned as it is.
  */
 export function writtenContext<C>(context: C): C | string {
   return isOfDraft(context) ? context.slice(0, context.lastIndexOf(MARK)) : context;
 }
 
 /**
- * The draft that a context stands for, or undefined for an ordinary context.
- * @throws ConditionFailedError if this process does not remember the draft.
+ * If `context` comes from an update that shared its write with later updates, returns that update's result and the
+ * value that was really written. Undefined for an ordinary context.
+ * @throws ConditionFailedError if this process does not remember them.
  */
 export function draftOf(context: unknown): Draft | undefined {
   return isOfDraft(context) ? (recall(context, "draft") ?? refuseDraft()) : undefined;

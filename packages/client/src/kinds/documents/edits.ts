@@ -54,7 +54,11 @@ export class Editing<T> {
     readonly deadline: Deadline,
   ) {}
 
-  /** A save without an idempotency key is identified by the name of its read, so a resend applies once (I1680). */
+  /**
+   * Carries out `put`. The context of each read begins with a random ID (the read's *name*). If the call has such a
+   * context and no idempotency key, that ID serves as the key, so sending the same put again applies it only once
+   * (I1680).
+   */
   async put(value: T, options: SaveOptions): Promise<Written> {
     const { steps } = this;
     const { context, json } = followedBy(steps.codec, options);
@@ -64,7 +68,9 @@ export class Editing<T> {
     const isNamed = readName !== undefined && options.idempotencyKey === undefined;
     const operationId = isNamed ? saveIdOf(steps.transport.primitives, readName) : undefined;
     const token = withoutReadName(context);
-    // The versions that were read tell more than their value, so they are sent instead if this process has them.
+    // The owner must know the value that this put has edited. The versions that were read tell it more than the
+    // `base`'s JSON does, so that JSON is sent only if this process no longer has the versions, or if no stored version
+    // has that value.
     const needsBase = readName?.[0] === readKinds.unstored || recall(token, "state") === undefined;
     try {
       return token === null || token === "" || readName?.[0] === readKinds.nothing
@@ -89,7 +95,7 @@ export class Editing<T> {
       ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
       : parsed.reason;
     const old = await steps.viewOf(read, deadline);
-    // A missing document starts from `initial` and the schema's defaults.
+    // The value to patch if the document is missing: the option `initial`, with the schema's defaults filled in.
     const firstValue = async (): Promise<Typed | undefined> =>
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
     // Run the patch in the client, as an update, unless the document has conflicts. An update sends only the resulting
@@ -165,8 +171,8 @@ export class Editing<T> {
       for (const read of new Set([seen, current])) await checkDecision(steps.codec, read, bytes, deadline);
       return send(bytes);
     }
-    // The schema rejects the merged value. The cluster has no schema, and so does not know of this conflict. It is
-    // resolved by a put that replaces all versions.
+    // The schema rejects the value that merging the siblings gives, and the client has shown that as a conflict. The
+    // cluster has no schema, and so does not know of this conflict. It is resolved by a put that replaces all versions.
     if (entries.some(([path, value]) => path !== "" || value === undefined))
       throw new ValidationError(
         "bad-parameter",
@@ -174,7 +180,7 @@ export class Editing<T> {
       );
     const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
     await accepted(steps.codec, whole, deadline);
-    // One of the versions is a delete, and a put would leave the conflict with it open.
+    // If one of the concurrent versions is a delete, a put would leave the conflict with it open. Send a `decide` then.
     if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
@@ -192,12 +198,12 @@ export class Editing<T> {
   ): Promise<Written> {
     const { steps, key, deadline } = this;
     const first = inTime(steps.initial?.(), deadline);
-    // A schema that is asynchronous lets the program go on, and change the value.
+    // While an asynchronous schema is awaited, the program continues, and could modify its value. So copy the value.
     if (first instanceof Promise) given = copyWithOrigins(given);
     const initial = (first instanceof Promise ? await first : first)?.bytes;
     const value = await steps.encoded(given, undefined, deadline, initial && { bytes: initial });
-    // A write may succeed where a read fails, so go on without a change record then. Fewer parts of the value merge
-    // automatically, but none is lost.
+    // A write may succeed where this read fails, so go on without a change record then. Fewer parts of the value are
+    // then merged automatically with concurrent writes, but no change is lost.
     const readAny = (): Promise<ReadResult | undefined> =>
       this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
     const read = await readAny();
@@ -206,14 +212,18 @@ export class Editing<T> {
     writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, name, initial);
     writing.timeoutMs = deadline.left("write");
     const written = writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
-    // If the value may contain a list, read the new version and remember it. The next save sends it along, in case the
-    // owner lacks it. Otherwise an edit of the list would conflict with every concurrent edit of it.
+    // If the value may contain a list, read the new version and remember it. The next put with this context sends that
+    // version along, in case the owner lacks it. Without the version, an edit of the list would conflict with every
+    // concurrent edit of that list.
     const after = value.includes(LIST_START) ? await readAny() : undefined;
     if (after?.contextText === written.context) rememberState(written.context, after);
     return asBase({ ...written, context: newReadName(readKinds.value) + written.context }, steps.codec, value);
   }
 
-  /** Writes an edit of the read that has `options.context`, or without one replaces the document. */
+  /**
+   * Writes `value` as an edit of the document as it was in the read that returned `options.context`. Without a context,
+   * it replaces the document. `json` is the value of that read, if it must be sent along.
+   */
   async #save(
     value: T,
     options: PutOptions,

@@ -37,14 +37,17 @@ import { documentOf, valueIn, viewOf, type View } from "./view.js";
  */
 const FRAME_SPARE_BYTES = 256 * 1024;
 /**
- * A save normally sends the state that it has read only if the owner asks for it. A page that is unloading could not
- * respond to that, so it sends the state at once, up to this size. A larger state would crowd out the values that the
- * page must still send.
+ * An editor's save normally sends the versions that it has edited only if the owner lacks them and asks for them. A
+ * page that is unloading could not respond to that, so it sends them with the save, if they have at most this many
+ * bytes. Larger ones could keep the page from sending its remaining values before it is gone.
  */
 const LAST_STATE_BYTES_MAX = 4 * 1024;
 
 export interface Edit extends Pick<Held, "bytes" | "contentType">, Omit<DocumentWrite, "r"> {
-  /** Identifies a save that has no idempotency key. */
+  /**
+   * The ID by which the cluster recognizes a repeated `put` that has no idempotency key. It is derived from the random
+   * ID in the context of the read that the put is based on.
+   */
   readonly operationId?: Uint8Array | undefined;
 }
 export type Edited = WriteResult & { readonly after: ReadResult };
@@ -86,8 +89,9 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * Reads a key. `turn` is given only for the read of an update. Such a read may wait in the key's queue on one node,
-   * so it is not hedged.
+   * Reads a key. `turn` is given only for the read of an update, and says for how long the update has been losing races
+   * against other writes (`lostForMs`). Such a read may wait behind other updates of the key on one node, so it is not
+   * hedged.
    */
   async read(
     key: Key,
@@ -143,7 +147,8 @@ export class DocumentSteps<T> implements Target<T> {
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     const context = contextText(done.context);
-    // A context that has not changed still stands for the read, and not for this write.
+    // If a put returns the same context that it was given, that context still stands for the earlier read, and not for
+    // this write. What is remembered under it must then not be replaced.
     if (action === "put" && context === options.context) return done;
     // Remember the key's state. A later put with this write's context sends it along, because the owner may no longer
     // have these versions.

@@ -20,7 +20,10 @@ export class DocumentRequests implements Requests {
   readonly merges = true;
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   readonly #ifExists: boolean;
-  /** Set after a read for which the owner makes other updates of the key wait, until this update has sent its write. */
+  /**
+   * The key and context of this update's last read, if that followed a lost race. After such a read the owner makes
+   * other updates of the key wait until this one has sent its write, so `release` must tell it if no write follows.
+   */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 
   constructor(
@@ -59,8 +62,8 @@ export class DocumentRequests implements Requests {
   #baseOf(key: Key, read: ReadResult, view: View | undefined, hasLost: boolean): Base {
     return {
       held: view,
-      // If the key has siblings, only updates with the same codec share the write. Another codec's schema might show
-      // another value.
+      // If the key has siblings, only updates with the same codec may share this read and its write. Another codec's
+      // schema might reject the merged value, or accept it where this one does not, and so show another value.
       admits: read.siblings.length > 1 ? ({ target }) => target.codec === this.steps.codec : undefined,
       write: async (held, { ttl, expires, explain, isImmediate }, deadline) => {
         this.#turn = undefined;
@@ -104,8 +107,8 @@ export class DocumentRequests implements Requests {
           : draftContext(written.version, { seen: own.bytes, written: held.bytes, rules });
         const { bytes, contentType } = own;
         const alone = { bytes, contentType, version, expires: own.expires, questions: view?.questions ?? [] };
-        // The fallback result. The write has succeeded, so the call must not fail if the schema rejects what others
-        // have written since.
+        // The result to return if decoding the document after the write fails: the value as this update wrote it. The
+        // write has succeeded, so the call must not fail if the schema rejects what others have written since.
         const asWritten = (): Document<unknown> => documentOf(steps.codec, value, alone, ownTrace);
         try {
           // The last of the updates that share the write returns what a read would, including concurrent versions of

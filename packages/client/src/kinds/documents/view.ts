@@ -27,13 +27,19 @@ import { asBase } from "./bases.js";
 import type { Document } from "../../options/documents.js";
 
 const KEPT_BYTES_MAX = 8 * 1024 * 1024;
-/** For all clients of the process. It holds documents as they are before a codec or a schema has seen them. */
+/**
+ * Caches the results of costly merges of siblings, so that repeated reads of the same versions merge them once. All
+ * clients of the process can share it, because the results have not been through any codec or schema yet.
+ */
 const keptMerges = /* @__PURE__ */ new KeptMerges(MERGING, KEPT_BYTES_MAX);
 
 /** A document whose versions are merged, but whose value is still bytes that the codec has not decoded. */
 export interface View extends Held {
   readonly questions: readonly UnmergedPath[];
-  /** Set if the schema rejects the merged value. It is the dot of the single version that is shown instead. */
+  /**
+   * Set if the schema rejects the value that merging the siblings gives. The program then sees just one of the
+   * siblings, and this is its dot.
+   */
   readonly only?: string;
 }
 
@@ -117,7 +123,10 @@ export function valueIn<T>(codec: Codec<T>, { bytes, contentType, version }: Hel
   return decoded(codec, { value: bytes, received: bytes, contentType, dot: "" }, version);
 }
 
-/** Builds a result for the program. Each gets a context of its own (I1680). */
+/**
+ * Builds the result of a read for the program. Its context gets a new random ID as a prefix. The cluster can then tell
+ * a repeated put that is based on this result from another user's put that is based on the same versions (I1680).
+ */
 export function documentOf<T>(codec: Codec<T>, value: T, view: View, trace: Trace | undefined): Document<T> {
   const questions = view.questions as readonly Question<T>[];
   const found = foundValue(

@@ -58,16 +58,16 @@ interface SentPatch {
 const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
 
 /**
- * Remembers the patches with an idempotency key that have passed validation. If the program repeats such a call, it
- * must not be validated again, because the value may already contain its result. The entry is the patch to send if the
- * schema has added defaults to it, and otherwise `true`.
+ * Remembers the patches with an idempotency key that have passed the schema's validation. If the program repeats such a
+ * call, the patch must not be validated again, because the stored value may already contain its result. Each entry is
+ * the patch to send if the schema has added defaults to it, and otherwise `true`.
  */
 const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
 
 /**
- * Validates a patch that an owner will apply, and returns the bytes to send, which may have got the schema's defaults.
- * The check is not atomic with the patch, so another write can come in between. If the patch cannot be applied at all,
- * it is returned unchanged, and the cluster reports the error.
+ * Validates a patch that an owner will apply, and returns the bytes to send, to which the schema may have added
+ * defaults. The check is not atomic with the patch, so another write can come in between. If the patch cannot be
+ * applied at all, it is returned unchanged, and the cluster reports the error.
  */
 export async function preparePatch<T>(
   place: Place<T>,
@@ -92,9 +92,9 @@ export async function preparePatch<T>(
 }
 
 /**
- * Returns a form of `start` that the schema accepts, so that it can be stored before the patch is sent. `start` may
- * lack required fields that only the patch sets. It then gets those fields here, and the patch later sets them again,
- * which does no harm.
+ * Returns a form of `start` that the schema accepts, so that it can be stored before the patch is sent. `start` is the
+ * stored value after the schema's migration, with the defaults that the patch needs. It may lack required fields that
+ * only the patch sets. It then gets those fields here, and the patch later sets them again, which does no harm.
  */
 async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed, deadline: Deadline): Promise<Typed> {
   try {
@@ -182,8 +182,9 @@ export function patchStart<T>(
 }
 
 /**
- * Returns the value to apply the patch to: `start` if the schema has provided one, and otherwise `old`. For a missing
- * document, the result stays undefined unless the schema has added defaults.
+ * Returns the value to apply a patch to: `start`, the stored value with the schema's migration and defaults, if there
+ * is one, and otherwise the stored value `old` itself. For a missing document, the result stays undefined unless the
+ * schema has added defaults.
  */
 export function startOr(start: Start | undefined, old: Typed | undefined): Typed | undefined {
   return start === undefined || start.bytes === NO_FIELDS.bytes

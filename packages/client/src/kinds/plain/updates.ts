@@ -40,8 +40,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   readonly runsOnce = true;
   readonly needsOutput: boolean = true;
   /**
-   * The resolved value, if this update has done the read itself. It is undefined if the key had no value, or if the
-   * update continues from the result of the previous update in the queue.
+   * The key's value with its siblings resolved, if this update has read the key itself. It is undefined if the key had
+   * no value, or if the update continues from the result of the previous update in the key's queue.
    */
   protected current: Current<T> | undefined;
   #source: Source | undefined;
@@ -60,8 +60,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
       explain = false,
       ifExists = false,
     } = asked;
-    // Updates share their read and write only if these elements are equal. An update with `explain` must trace its own
-    // requests, so it lists itself, and shares with no other.
+    // Queued updates of a key share one read and one write only if their `sharing` lists have equal elements. An update
+    // with `explain` must trace its own requests, so it puts itself in its list, which then equals no other.
     this.sharing = [this.transport, r, w, sloppy, ifExists, explain && this];
   }
 
@@ -110,9 +110,9 @@ export class BucketUpdate<T> implements Target<T>, Requests {
         version,
         expires: current.found.expires,
       },
-      // The first update of the write must be the one that has read, because another may have a different resolver.
-      // Further updates may join, unless the key was never written: then the read has no context that the earlier
-      // updates could return.
+      // Decides which queued updates may use this read and share its write. The first must be the one that has read,
+      // because another may have a different resolver. Further updates may join, unless the key was never written. All
+      // but the last of them return the context of the read, and such a key has none.
       admits: ({ requests }, isFirst) => (isFirst ? requests === this : version !== ""),
       write: (held, options, within) => this.write(key, basis, held, options, within),
     };
@@ -120,8 +120,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
 
   /**
    * Called if decoding or resolving the read has failed with `refusal`. If the schema may be the cause, this resolves
-   * the versions again without it. If the schema rejects that result too, the update's function gets it as it is
-   * stored, and must fix it (updating/repair.ts).
+   * the versions again without the schema. If the schema rejects that result too, the update's function gets the value
+   * as it is stored, and must make it valid (updating/repair.ts).
    */
   protected async unchecked(
     refusal: unknown,
@@ -175,8 +175,8 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     const each = { context, timeout: deadline.left("codec"), signal, w, sloppy, explain, ttl, expires };
     const writing = writingOf(each, this.options, held.contentType);
     writing.isNextStep = true;
-    // A change record describes the difference from the read. So pass the read only if the write has its context, and
-    // not that of an earlier write.
+    // The write's change record is computed as the difference from the read in `basis`. So pass that read only if the
+    // write has the read's context, and not the context of an earlier write (`after`).
     const done = await this.versions.send(key, held.bytes, writing, after === undefined ? basis : undefined, "compute");
     const written = { bytes: held.bytes, contentType: held.contentType, version: contextText(done.context), expires };
     return {

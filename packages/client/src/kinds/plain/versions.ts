@@ -36,19 +36,21 @@ export interface Current<T> {
   /** The versions that the value stems from. */
   readonly sources: readonly RawSibling[];
   /**
-   * The stored form of the value: the bytes of the version that was chosen, or of the merge. They may not match, if a
-   * resolver has modified the value in place. It is undefined if the resolver has built a new value.
+   * The stored form of the value: the bytes of the sibling that the resolver has chosen, or of the merge. These bytes
+   * no longer match the value if a resolver has modified it in place. Undefined if the resolver has built a new value.
    */
   readonly stored: Stored | undefined;
 }
 
 export class Versions<T> {
   readonly codec: Codec<T>;
-  /** The transport's options for all reads that have none of their own, built once. */
+  /**
+   * The options that are passed to the transport for each read whose call has no options, built once for all of them.
+   */
   readonly #readingDefault: RawGetOptions;
   /**
-   * Whether the bucket's values get change records, which only JSON and text do. For other values, the client skips the
-   * work of caching reads.
+   * Whether the bucket's values get change records, which only JSON and text do. A change record is computed from a
+   * cached read, so for other values the client skips the work of caching reads.
    */
   readonly #isRecorded: boolean;
   readonly hasSchema: boolean;

@@ -36,10 +36,10 @@ export class ConsistentKinds extends BucketKinds {
   }
 
   /**
-   * Whether the bucket has been deleted, after a strongly consistent read of `keys` has failed with `kind-fixed`. A
-   * deleted bucket is eventually consistent and empty, so this tries eventually consistent reads of the same keys. It
-   * returns false if those are rejected too, because some member knows the bucket as strongly consistent, or if they
-   * find a value.
+   * Whether the bucket has been deleted. Call it after a strongly consistent read of `keys` has failed with
+   * `kind-fixed`. A deleted bucket is eventually consistent and empty, so this tries eventually consistent reads of the
+   * same keys. It returns false if those reads find a value, or if they are rejected too, because some member still
+   * knows the bucket as strongly consistent.
    */
   async isDeleted(bucket: string, keys: readonly string[], deadline: Deadline): Promise<boolean> {
     const options = {
@@ -59,9 +59,9 @@ export class ConsistentKinds extends BucketKinds {
   }
 
   /**
-   * Like {@link ensure}, but reads the bucket's settings again even if it is already known, provided that the token may
-   * read them. Lists and watches need this, because their requests do not say which kind of bucket they expect, so no
-   * member would reject them.
+   * Makes sure that the bucket is strongly consistent, like {@link ensure}, but reads its settings again even if they
+   * are cached, provided that the token may read them. Lists and watches need this, because their requests do not say
+   * which kind of bucket they expect, so no member would reject them in an eventually consistent one.
    */
   confirm(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.get(bucket) === true) this.known.delete(bucket);

@@ -56,7 +56,7 @@ export class Registers<T> {
     return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
   }
 
-  /** Whether the bucket shall be ordered, if a call for this key creates it. */
+  /** Whether the bucket must be created as an ordered bucket, if a call for this key is the one that creates it. */
   wantsOrder(key: Key): boolean {
     return this.options.ordered === true || hasSort(key);
   }
@@ -104,9 +104,11 @@ export class Registers<T> {
   }
 
   /**
-   * Reads a register. Resolves with undefined if the bucket has been deleted. `lostForMs` is set only for the read of
-   * an update (see `GetCommand.lostForMs`). That read queues at one member behind other updates of the key, so it
-   * ignores the option `hedge`. Like a write, it creates a deleted bucket again.
+   * Reads a register. Resolves with undefined if the bucket has been deleted.
+   *
+   * `lostForMs` is set only for the read of an update: to 0 in its first attempt, and after a lost race to the
+   * milliseconds since the update began. That read queues at one member behind other updates of the key, so it ignores
+   * the option `hedge`. Like a write, it creates a deleted bucket again.
    */
   read(
     key: Key,

@@ -6,9 +6,10 @@ import { heldIn, versioned, type Registers } from "./registers.js";
 import { UpdateReservation } from "./reservation.js";
 
 /**
- * After this many failed compare-and-sets, an update reserves its key. It can lose twice to other updates: once before
- * the owner queues it, and once if the owner lets several queued updates read at the same time. Further losses are to
- * puts and patches, which only a reservation holds back.
+ * After this many failed compare-and-sets, an update reserves its key, which makes all other writers wait from its read
+ * until its write. An update can lose twice to other updates: once before the owner queues it, and once if the owner
+ * lets several queued updates read at the same time. Further losses are to puts and patches, which only a reservation
+ * holds back.
  */
 const LOSSES_TO_RESERVE = 3;
 
@@ -16,8 +17,9 @@ export class RegisterRequests implements Requests {
   readonly sharing = ["register"];
   #reservation: UpdateReservation | undefined;
   /**
-   * False once a request with a reservation has been rejected as invalid, so that the update falls back to ordinary
-   * requests. A reservation uses a transaction, whose size limit can be lower than that of a put.
+   * Whether the update may still reserve its key, to make other writers wait after it has lost several races. False
+   * once such a request has been rejected as invalid, so that the update falls back to ordinary requests. That can
+   * happen because a reservation uses a transaction, whose size limit can be lower than that of a put.
    */
   #mayReserve = true;
 
