@@ -30,7 +30,8 @@ export class KvorumStore extends session.Store {
 
   constructor(options: KvorumStoreOptions) {
     super();
-    // A logout must end the session, even if another request saves it at the same moment.
+    // The argument `true` makes a delete win over a concurrent write. A logout must end the session, even if another
+    // request saves it at the same moment.
     this.#store = new PlainStore(options, "express-session", true);
     this.#prefix = options.prefix ?? "sess:";
     this.#ttl = lasting(options.ttl ?? DAY_SECONDS);

@@ -16,7 +16,10 @@ export interface KeyvKvorumOptions extends AdapterOptions {
   readonly namespaceSeparator?: string | undefined;
 }
 
-/** Stands in wherever Keyv 5 and Keyv 6 declare types that no single type satisfies. */
+/**
+ * A type for the parameters and results that Keyv 5 and Keyv 6 declare so differently that no single type satisfies
+ * both.
+ */
 // oxlint-disable-next-line typescript/no-explicit-any
 type OfEither = any;
 
@@ -42,16 +45,21 @@ export class KeyvKvorum extends EventEmitter {
   readonly #refusals = new Refusals();
   readonly #store: PlainStore;
   readonly #separator: string;
-  /** Keyv 5 offers `iterator()` only for the dialects that it knows by name. */
+  /**
+   * Keyv 5 offers `iterator()` only for stores whose `opts.dialect` it knows by name, so this store names one of those.
+   */
   readonly #opts = { dialect: "etcd", url: "" };
   #version: 5 | 6 | undefined;
-  /** Whether keys have come without their namespace, as with `useKeyPrefix: false` of Keyv 5. Undefined before the first key. */
+  /**
+   * Whether Keyv has passed any key that lacks its namespace's prefix, as with `useKeyPrefix: false` of Keyv 5.
+   * Undefined before the first key. Unless it is false, listing a namespace for Keyv 5 must scan the whole bucket.
+   */
   #hasBareKeys: boolean | undefined;
   #namespace: string | undefined;
   /**
-   * The previous namespace, from the moment when the namespace is set until `opts` is read. Keyv 5 does these two steps
-   * when it is given a store, so the pair shows that a Keyv instance has attached. The first step alone may only mean
-   * that the existing instance has changed its namespace.
+   * Has the previous namespace from the moment when the property `namespace` is set until `opts` is read. Keyv 5 does
+   * these two steps when it is given a store, so the pair shows that a further Keyv instance now uses this store. The
+   * first step alone may only mean that the existing instance has changed its namespace.
    */
   #change: { readonly from: string | undefined } | undefined;
   /** How many Keyv instances use this store. */
@@ -69,7 +77,11 @@ export class KeyvKvorum extends EventEmitter {
     return this.#namespace;
   }
 
-  /** @throws ValidationError if another Keyv 6 uses the store, whose keys would move to the new namespace */
+  /**
+   * Keyv calls this setter with its namespace.
+   * @throws ValidationError if the namespace changes while several Keyv 6 instances use this store, because the other
+   * instances would then read and write in the new namespace too.
+   */
   set namespace(namespace: string | undefined) {
     if (this.#users > 1 && namespace !== this.#namespace) {
       if (this.#version === 6) throw this.#refusals.of("KVORUM_KEYV_SHARED");
@@ -83,8 +95,9 @@ export class KeyvKvorum extends EventEmitter {
     this.#version ??= 5;
     if (this.#change && ++this.#users > 1) this.#shared.add(this.#change.from).add(this.#namespace);
     this.#change = undefined;
-    // Hide `setMany` from Keyv 5. If a store has that method, Keyv 5 skips its hooks, and up to 5.5.0 also the
-    // namespace. It makes single calls instead, which this store throttles in the same way.
+    // Hide `setMany` from Keyv 5. If a store has that method, Keyv 5 skips its own hooks, and up to 5.5.0 also omits
+    // the namespace from the keys. Without the method it calls `set` for each key, which this store throttles as it
+    // does `setMany`.
     if (this.#version === 5) Object.assign(this, { setMany: undefined });
     return this.#opts;
   }
@@ -99,7 +112,7 @@ export class KeyvKvorum extends EventEmitter {
     try {
       return await this.#get(key);
     } catch (error) {
-      // Keyv 5 would treat the error as a cache miss, and would not report it to any listener.
+      // Emit the error here, because Keyv 5 treats a rejected `get` as a cache miss, and reports it to no listener.
       if (this.#version !== 6) this.emit("error", error);
       throw error;
     }

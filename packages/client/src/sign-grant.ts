@@ -40,8 +40,8 @@ export interface GrantListOptions extends Omit<GrantOptions, "allow"> {
 
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
 /**
- * A grant up to this length keeps its entries as they were given, which is how their author will want to read them. A
- * longer one is shortened by combining entries into lists.
+ * A grant of up to this many characters keeps the entries of `allow` as they were given, which is how their author will
+ * want to read them. A longer one is shortened by combining entries into lists.
  */
 const AS_GIVEN_CHARS_MAX = 3_000;
 

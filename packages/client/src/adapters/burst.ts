@@ -8,14 +8,14 @@ import { KvorumError, ValidationError } from "../base/errors.js";
 import type { PlainBucket } from "./plain-bucket.js";
 
 /**
- * The first so many calls of a burst are not subject to the limit on bytes in flight. That limit costs an extra round
- * trip, in which the client learns the size of the values.
+ * Of the calls that reach an adapter in the same tick, the first this many are not subject to the limit on bytes in
+ * flight. That limit costs an extra round trip, in which the client learns the size of the values.
  */
 const UNPACED_CALLS = 16;
 const LANES = sharedLimits.clientBatchInFlightMax;
 /**
- * After this many failures in a row, the rest of the burst fails without being sent. During an outage, every few
- * hundred calls would otherwise wait for another whole timeout.
+ * After this many of the calls from one tick have failed in a row, the rest of them fail without being sent. They run a
+ * few hundred at a time, so during an outage each such group would otherwise wait for another whole timeout.
  */
 const FAILURES_MAX = LANES / 2;
 

@@ -1,4 +1,7 @@
-/** How an adapter gets its client. A program may start before its cluster, so a connection that has failed is tried again at the next call. */
+/**
+ * How an adapter gets its client. A program may start before its cluster, so a connection that has failed is tried
+ * again at the next call.
+ */
 import { reconnects, type Kvorum } from "../handles/kvorum.js";
 
 type Client = Kvorum<boolean>;

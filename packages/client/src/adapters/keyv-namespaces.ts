@@ -19,8 +19,9 @@ export function markOf(namespace: string | undefined): string {
  * Whether a value belongs to a namespace other than `namespace`, according to the mark (the hash of a namespace) in its
  * content type. `prefix` is what the keys of `namespace` begin with.
  *
- * A key with that prefix can otherwise only belong to a longer namespace, as `a:b:c` may belong to `a:b` instead of
- * `a`. Any other mark on such a key is ignored, because it was put there by a store that two Keyv instances shared.
+ * If a key with that prefix belongs to another namespace, that can only be a longer one, as `a:b:c` may belong to `a:b`
+ * instead of `a`. Any other mark on such a key is ignored, because it was put there by a store that two Keyv instances
+ * shared.
  */
 export function isForeign(key: string, { contentType }: Stored, namespace: string, prefix: string): boolean {
   if (!contentType.includes(MARK) || contentType.endsWith(markOf(namespace))) return false;

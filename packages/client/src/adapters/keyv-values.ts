@@ -22,8 +22,9 @@ export function draftOf(value: unknown, ttlMs: number | undefined, mark: string)
       ? { value: utf8(value), contentType: TEXT_TYPE + mark }
       : { value: serialize(value), contentType: CLONE_TYPE + mark };
   if (ttlMs === undefined) return stored;
-  // A TTL does not depend on this machine's clock, but counts only whole seconds. So use one if the value itself
-  // contains its exact expiry, which reads check. Otherwise send the exact expiration time.
+  // A TTL does not depend on this machine's clock, but counts only whole seconds. So send a TTL if the value itself
+  // contains its exact expiration time, which `valueIn` checks at each read. Otherwise send the exact expiration time
+  // to the cluster.
   const isExact = endOf(value) !== undefined;
   return { ...stored, ...(isExact ? lasting(Math.max(1, ttlMs / 1000)) : until(Date.now() + ttlMs)) };
 }

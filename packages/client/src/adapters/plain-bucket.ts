@@ -39,7 +39,7 @@ interface Applied {
 }
 
 export class PlainBucket {
-  /** For reads, lists and watches. */
+  /** The ordinary typed bucket, through which the adapters read, list and watch. Writes go through `write` instead. */
   readonly bucket: Bucket<Stored> | ConsistentBucket<Stored>;
   readonly #registers: Registers<Stored>;
   readonly #versions: Versions<Stored>;

@@ -18,13 +18,13 @@ import { PlainBucket, storedOf } from "./plain-bucket.js";
 
 /**
  * A group of writes of one key that are combined into one request, with a read before it if needed. For each key, one
- * round runs at a time, and new writes collect in the next.
+ * such group runs at a time, and new writes collect in the next.
  */
 interface Round {
   readonly changes: Change[];
   hasBegun: boolean;
   readonly written: ReturnType<PlainBucket["write"]>;
-  /** Resolves when the round has ended, whether or not its write has succeeded. */
+  /** Resolves when the request for this group of writes has ended, whether or not it has succeeded. */
   readonly ended: Promise<unknown>;
 }
 

@@ -1,6 +1,9 @@
 /** Closes the editor of a component that has unmounted. */
 
-/** If changes are lost, it calls `onUnsaved`, or without that causes an unhandled rejection. */
+/**
+ * Closes an editor, which saves its remaining changes. If that fails, and the offline store does not have the changes
+ * either, this passes the error to `onUnsaved`, or without that callback causes an unhandled rejection.
+ */
 export function closeUnmounted(
   editor: { close(): Promise<void>; readonly isKept: boolean },
   onUnsaved: ((error: Error) => void) | undefined,

@@ -5,7 +5,10 @@ import type { Editor, EditorOptions } from "../editing/editor.js";
 import { closeUnmounted } from "./unmount.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
-/** `kv.documents(name)`, or one of its collections, whose keys are sort keys. */
+/**
+ * What `useEditor` can edit: the result of `kv.documents(name)`, or one of its collections. For a collection, `key` is
+ * a sort key.
+ */
 export interface EditorSource<T, K> {
   edit(key: K, options?: EditorOptions): Editor<T>;
 }
@@ -58,8 +61,8 @@ function editorStore<T>(
   open: (options: EditorOptions) => Editor<T> | undefined,
 ): Store<EditorState<T>, UseEditorOptions<T>> {
   /**
-   * The latest editor. React may start and stop one store several times, under StrictMode or when it hides and shows a
-   * component, and each start opens a new editor.
+   * The editor that was opened last. React may subscribe and unsubscribe several times, under StrictMode or when it
+   * hides and shows a component, and each subscription (`start`) opens a new editor.
    */
   let current: Editor<T> | undefined;
   const opened = (): Editor<T> => {
@@ -74,8 +77,8 @@ function editorStore<T>(
     isKept: true,
     set: (next) => {
       const editor = opened();
-      // Do not call the function while the editor is loading. There is no current value yet, and `editor.set` throws
-      // anyway.
+      // If `next` is a function, do not call it while the editor is loading. There is no current value yet, and
+      // `editor.set` throws anyway.
       const isChange = typeof next === "function" && editor.status !== "loading";
       editor.set(isChange ? (next as (current: T) => T)(editor.value as T) : (next as T));
     },

@@ -51,8 +51,8 @@ function listStore<T>(
   collection: ListEditorSource<T> | null | undefined,
 ): Store<ListEditorState<T>, UseListEditorOptions<T>> {
   /**
-   * The latest editor. React may start and stop one store several times, under StrictMode or when it hides and shows a
-   * component, and each start opens a new editor.
+   * The list editor that was opened last. React may subscribe and unsubscribe several times, under StrictMode or when
+   * it hides and shows a component, and each subscription (`start`) opens a new editor.
    */
   let current: ListEditor<T> | undefined;
   const opened = (): ListEditor<T> => {

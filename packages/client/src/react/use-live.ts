@@ -13,7 +13,10 @@ export interface UseLiveOptions extends Omit<LiveOptions, "signal" | "also"> {
    * missing.
    */
   readonly keepPrevious?: boolean | undefined;
-  /** The props and state that `read` uses. When one changes, the hook loads again. Plain data is compared by its content. */
+  /**
+   * The props and state that `read` uses. When one changes, the hook loads again. Plain data is compared by its
+   * content.
+   */
   readonly deps?: readonly unknown[] | undefined;
 }
 

@@ -28,7 +28,8 @@ export function useStore<State, Props>(inputs: unknown[], props: Props, create: 
   const isKept = inputs.length === kept.inputs.length && inputs.every((each, at) => isSame(each, kept.inputs[at]));
   const current = isKept ? kept : subscription();
   if (!isKept) keep(current);
-  // An insertion effect runs before React subscribes, and only for renders that it commits.
+  // Give the store this render's props. An insertion effect is used because it runs before React subscribes, and only
+  // for renders that React commits.
   useInsertionEffect(() => void (current.props = props));
   return useSyncExternalStore(current.subscribe, current.state, current.loading);
 }
@@ -56,8 +57,8 @@ function subscriptionTo<State, Props>(store: Store<State, Props>, inputs: unknow
 }
 
 /**
- * The properties by which `placeOf` identifies a source. A `Documents` and a collection have a `bucket`, and a bucket
- * has an `owner`, which identifies its client.
+ * The properties by which `placeOf` recognizes the same bucket or collection across renders. A `Documents` and a
+ * collection have a `bucket`, and a bucket has an `owner`, which is an object that identifies its client.
  */
 interface Handle {
   readonly bucket?: Handle;

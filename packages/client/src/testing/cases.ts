@@ -52,7 +52,10 @@ function ofSamples<T>(samples: readonly T[], cases: number, seed: number, judge:
   return { tried, broken: undefined };
 }
 
-/** All triples if there are at most `cases`, beginning with the first samples; otherwise a choice that depends on `seed`. */
+/**
+ * Yields all triples of `samples` if there are at most `cases` of them, beginning with the first samples. Otherwise it
+ * yields `cases` random ones, which depend on `seed`.
+ */
 function* triplesOf<T>(samples: readonly T[], cases: number, seed: number): Generator<readonly T[]> {
   const { length } = samples;
   const rng = length ** 3 <= cases ? undefined : new Rng(seed);
@@ -74,7 +77,7 @@ async function ofArbitrary<T>(arbitrary: Arbitrary<T>, cases: number, seed: numb
   })) as typeof import("fast-check");
   const values = arbitrary as unknown as import("fast-check").Arbitrary<T>;
   let tried = 0;
-  // Shrinking goes on only from cases that fail, so the last of them is the smallest.
+  // The error of the last case that failed. fast-check shrinks only from cases that fail, so the last is the smallest.
   let broken: Error | undefined;
   const holds = fc.property(fc.tuple(values, values, values), (triple) => {
     if (broken === undefined) tried++;

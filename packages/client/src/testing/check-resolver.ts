@@ -1,6 +1,6 @@
 /**
- * Checks whether a resolver is safe: clients that see the same siblings in another order, in other groups or repeatedly must get the
- * same value. If not, it reports a counter-example.
+ * Checks whether a resolver is safe: clients that see the same siblings in another order, in other groups or repeatedly
+ * must get the same value. If not, it reports a counter-example.
  */
 import { inFull } from "#platform";
 import { ConflictError } from "../base/errors.js";

@@ -1,5 +1,6 @@
 /**
- * A Kvorum in memory for the tests of programs: the real client and one real node without a disk. Tests can create conflicts and errors.
+ * A Kvorum in memory for the tests of programs: the real client and one real node without a disk. Tests can create
+ * conflicts and errors.
  */
 import type { Bucket } from "../handles/bucket.js";
 import { msOf } from "../base/durations.js";
@@ -22,8 +23,8 @@ import { FaultyTransport, type Fault } from "./faults.js";
 import type { FakeParts } from "./memory-node.js";
 
 /**
- * The pause between the writes of `injectConflict`, so that each sibling gets a later timestamp. It is 2, because a
- * timer may fire up to a millisecond early.
+ * The pause in milliseconds between the writes of `injectConflict`, so that each sibling gets a later timestamp. It is
+ * 2, because a timer may fire up to a millisecond early.
  */
 const SIBLING_GAP_MS = 2;
 
@@ -111,7 +112,7 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
   }
 }
 
-/** Starts one node in memory with a client. Close it, or use `await using`. */
+/** Starts a single Kvorum node in memory, and returns a client of it. Close the client, or use `await using`. */
 export function openFake(defaults: ClientDefaults & { readonly resolve: AnyResolver }): Promise<FakeKvorum<true>>;
 export function openFake(defaults?: ClientDefaults): Promise<FakeKvorum>;
 export async function openFake(defaults: ClientDefaults = {}): Promise<FakeKvorum<boolean>> {

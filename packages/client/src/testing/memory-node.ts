@@ -1,4 +1,6 @@
-/** A complete node in memory: the real core with a store that keeps nothing on disk and a network without other members. */
+/**
+ * A complete node in memory: the real core with a store that keeps nothing on disk and a network without other members.
+ */
 import {
   defaultSettings,
   limits,

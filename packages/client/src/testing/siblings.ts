@@ -3,8 +3,9 @@ import type { Sibling } from "../base/results/read-result.js";
 
 const WRITTEN_MS = Date.UTC(2026, 0, 1);
 /**
- * The offsets of the siblings' timestamps. They are out of order, so that of three siblings the newest is neither the
- * first nor the last by dot. A test then notices a resolver that confuses the order of dots with that of time.
+ * The milliseconds that are added to `WRITTEN_MS` for the timestamp of each test sibling, by its index. They are out of
+ * order, so that of three siblings the newest is neither the first nor the last by dot. A test then notices a resolver
+ * that confuses the order of dots with that of time.
  */
 const AGES_MS = [2, 3, 1, 5, 4];
 

@@ -13,11 +13,11 @@ interface ChorePlan {
    */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /**
-   * Called after each failed run. `isNew` is true if the error is worth reporting: it is not an outage, and differs
-   * from the last such error.
+   * Called after each failed run. `isNew` is true if the error is worth reporting: it is not caused by an outage, and
+   * it differs from the last error that was worth reporting.
    */
   readonly onFailure: (error: Error, isNew: boolean) => void;
-  /** Aborting ends the chore permanently. */
+  /** Aborting this signal stops the job permanently: no further run starts. */
   readonly signal: AbortSignal;
 }
 
@@ -53,8 +53,8 @@ export class Chore {
   }
 
   /**
-   * Call it when the user turns out to have the permission. If the last run failed with `forbidden`, this ends the long
-   * pause before the retry.
+   * Call it when another request has shown that the user has the permission which this job needs. If the job's last run
+   * failed with `forbidden`, this ends the long pause before the retry.
    */
   permitted(): void {
     if (this.#lastFailure === "forbidden") void this.hurry();
@@ -116,8 +116,9 @@ export function isOverShare(error: Error): boolean {
 }
 
 /**
- * Whether an error is that of an outage. The client's function of the same name cannot be used: the installed Yjs
- * adapter would have its own copy of it, which tests for other error classes than the program's client throws.
+ * Whether an error is caused by an outage, so that a retry may succeed. The client's own `isTemporary` cannot be used
+ * here. The installed Yjs adapter would get a bundled copy of that function, whose `instanceof` tests for other error
+ * classes than the program's client throws.
  */
 export function isTemporary(error: unknown): boolean {
   return error instanceof KvorumError && (isPassing(error) || error.code === "protocol");

@@ -9,10 +9,11 @@ export interface DeleteDocOptions {
 }
 
 /**
- * Deletes a document, and resolves also if there is none. It needs the permissions `read` and `write`. It is not atomic: after a failure, call it again.
- * A provider that has the document open reports the delete, and stores the document again only if its user edits it.
- * @throws ValidationError if the bucket is not ordered or is strongly consistent, or if the key has only items of another kind; also the errors
- * of a range query and of a delete.
+ * Deletes a Yjs document, and resolves also if there is none. It needs the permissions `read` and `write`. It is not
+ * atomic: after a failure, call it again. A provider that has the document open reports the delete, and stores the
+ * document again only if its user edits it.
+ * @throws ValidationError if the bucket is not ordered or is strongly consistent, or if none of the key's items belongs
+ * to a Yjs document; also the errors of a range query and of a delete.
  */
 export async function deleteDoc(
   kv: Kvorum<boolean>,

@@ -1,4 +1,7 @@
-/** The events of a provider. They have the names and arguments of y-websocket's, so that code for that provider keeps working. */
+/**
+ * The events of a provider. They have the names and arguments of y-websocket's, so that code for that provider keeps
+ * working.
+ */
 import { warn } from "#platform";
 import type * as Y from "yjs";
 

@@ -8,7 +8,10 @@ export const UPDATES = "u1/";
 const GENERATION_DIGITS = 10;
 const SORT_KEY = /^(u1\/(\d{10})\/[\da-f]{32}(?:\/([1-9]\d{0,5}))?)(?:\/(0|[1-9]\d{0,5}))?$/;
 
-/** The approximate overhead of reading one item, in addition to its value. */
+/**
+ * The approximate cost of reading one item in addition to its value, expressed in bytes. It makes many small updates
+ * count toward compacting a document.
+ */
 const ITEM_WEIGHT_BYTES = 256;
 const COMPACTED_WEIGHT_BYTES_MIN = 16 * 1024;
 /**
@@ -26,23 +29,32 @@ export interface Item {
 
 /** One stored Yjs update. It is one item, or if it is large, several items that each hold a piece of it. */
 export interface Entry {
-  /** 0 for a user's changes. The result of a compaction has a higher generation than all updates that it replaces. */
+  /**
+   * Orders the updates by compaction. It is 0 for a user's changes, and the result of a compaction has a higher
+   * generation than all updates that it replaces.
+   */
   readonly generation: number;
   /**
-   * The pieces by their numbers, from 1. Number 0 is the summary of a split update, which lists its insertions and
-   * deletions without their content.
+   * The items that hold the update's pieces, by piece number from 1. An update that is split into several pieces may
+   * also have an item 0, its summary, which lists its insertions and deletions without their content.
    */
   readonly items: Map<number, Item>;
   /** The whole update. Undefined while a piece is missing, or if the items hold no valid update. */
   update?: Uint8Array | undefined;
-  /** The ranges that `update` inserts and deletes. They are computed when they are first needed. */
+  /** The ranges of Yjs clock values that `update` inserts and deletes. They are computed when they are first needed. */
   spans?: Spans | undefined;
-  /** True if the bytes of some sibling are not a valid update. A compaction does not delete such an entry. */
+  /**
+   * True if one of the stored versions (siblings) of this entry is not a valid Yjs update. A compaction does not delete
+   * such an entry.
+   */
   isInvalid?: boolean;
   weightBytes: number;
 }
 
-/** The lowest sort key that an update of this generation can have. */
+/**
+ * The lowest sort key that an update of this generation can have. A user's changes have generation 0, and each
+ * compaction writes a higher one.
+ */
 export function startOf(generation: number): string {
   return `${UPDATES}${String(Math.min(generation, 10 ** GENERATION_DIGITS - 1)).padStart(GENERATION_DIGITS, "0")}/`;
 }
@@ -60,8 +72,9 @@ export function putsOf(update: Uint8Array, generation: number, bytesMax: number)
     update.subarray(at * bytesMax, (at + 1) * bytesMax),
   ]);
   const summary: [string, Uint8Array] = [`${name}/${count}/0`, summaryOf(update)];
-  // The summary is written before and after the pieces. A compaction may delete it together with the first pieces, and
-  // without a summary no compaction could ever delete the later ones.
+  // The summary lists what the update contains, and a compaction needs it to delete an update whose pieces are
+  // incomplete. It is written before and after the pieces, because a concurrent compaction may delete it together with
+  // the first pieces. No compaction could then ever delete the later ones.
   return summary[1].length > bytesMax ? pieces : [summary, ...pieces, summary];
 }
 
@@ -80,8 +93,8 @@ export class Entries {
   }
 
   /**
-   * Whether the document should be compacted: it has too many updates, or the others together cost more to read than
-   * the largest. Compacting earlier would send the whole document to each viewer too often.
+   * Whether the document should be compacted: it has too many updates, or all except the largest together cost more to
+   * read than the largest does. Compacting earlier would send the whole document to each viewer too often.
    */
   get needCompaction(): boolean {
     const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
@@ -113,16 +126,16 @@ export class Entries {
     entry.update = valid.length > 0 ? merged(valid) : undefined;
     entry.spans = undefined;
     entry.isInvalid = valid.length < versions.length;
-    // Count deleted content too. A deletion is small, but the deleted text still takes space in the update that
-    // inserted it.
+    // Count the content that this update deletes toward the cost of reading it. A deletion is small, but until a
+    // compaction the deleted text still takes space in the update that inserted it.
     entry.weightBytes = ITEM_WEIGHT_BYTES + (entry.update?.length ?? 0) + 2 * (deleted[0] ?? 0);
     if (entry.isInvalid) this.onInvalid(name);
     return entry.update;
   }
 
   /**
-   * Removes a deleted item. Returns "unreplaced" if that removes an update whose content no compaction's result
-   * includes, so that content may be lost.
+   * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the item was part of an update whose
+   * content no known result of a compaction includes, so that this content may be lost.
    */
   delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};

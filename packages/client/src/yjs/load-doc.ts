@@ -9,12 +9,16 @@ import { applyAll } from "./updates.js";
 export interface LoadDocOptions {
   /** Aborting ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Called for each item that is skipped because it is not a valid update, and if Yjs is too old. Default: a warning is printed. */
+  /**
+   * Called for each item that is skipped because it is not a valid update, and if Yjs is too old. Default: a warning is
+   * printed.
+   */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
 /**
- * Applies the stored updates to `doc`, and resolves with `doc`. A key without items leaves it unchanged. It needs only the `read` permission.
+ * Applies the stored updates to `doc`, and resolves with `doc`. A key without items leaves it unchanged. It needs only
+ * the `read` permission.
  * @throws ValidationError if the bucket is not ordered, or is strongly consistent; also the errors of a range query.
  */
 export async function loadDoc(
@@ -29,8 +33,9 @@ export async function loadDoc(
   const stored = new StoredDoc(kv, bucket, key, onError);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   const entries = await stored.read(signal);
-  // Read the results of compactions again. Of two concurrent ones, the later may sort first, so that the read has
-  // missed it. A provider does not need this, because its watch reports that result.
+  // Read the results of compactions (generation 1 and higher) again. Of two concurrent compactions, the later one's
+  // result may sort first, so that the read above has missed it. A provider does not need this, because its watch
+  // reports that result.
   await stored.readFrom(startOf(1), entries, signal);
   const failure = applyAll(doc, entries.updates);
   if (failure !== undefined) onError(failure);

@@ -30,11 +30,15 @@ export class Outbox {
   /** The batches that the cluster has acknowledged, but that neither the watch nor a read has returned yet. */
   written: Batch[] = [];
   lastNumber = 0;
-  /** Changes with a higher number are held back. It is finite only while the provider is disconnected. */
+  /**
+   * Changes whose sequence number is higher than this are not sent yet. It is Infinity, except while the program has
+   * disconnected the provider.
+   */
   dueNumber = Infinity;
   /**
-   * True until the first load. Updates are not collected before that, since the load finds out what the cluster lacks.
-   * Otherwise y-indexeddb, which applies its whole copy of the document, would cause all of it to be sent.
+   * True until the provider has loaded the stored document for the first time. Updates are not collected before that,
+   * since the load finds out what the cluster lacks. Otherwise y-indexeddb, which applies its whole local copy of the
+   * document, would cause all of that copy to be sent.
    */
   isWaiting = true;
   /**
@@ -43,7 +47,10 @@ export class Outbox {
    */
   isApplying = false;
   #sending: Batch | undefined;
-  /** The number of the last change that `sendRest` has sent. */
+  /**
+   * The sequence number of the last change that `sendRest` has sent early for an unloading page. Another call sends
+   * nothing unless there are newer changes.
+   */
   #rushedNumber = 0;
   /**
    * Whether the current transaction is an edit by the user. It is set in `afterTransaction`, for the `update` event
@@ -71,12 +78,18 @@ export class Outbox {
     return this.unsent.filter(({ number }) => number <= this.dueNumber);
   }
 
-  /** The batches that are being written, or are written and not yet confirmed. */
+  /**
+   * The batches of changes that are being written, or that are written but have not been returned by the watch or a
+   * read yet.
+   */
   get batches(): Batch[] {
     return this.#sending === undefined ? this.written : [...this.written, this.#sending];
   }
 
-  /** The oldest unconfirmed change for which `fits` is true. */
+  /**
+   * The oldest change for which `fits` is true, among those that the watch or a read has not returned from the cluster
+   * yet.
+   */
   find(fits: (change: Pending) => boolean): Pending | undefined {
     return this.written.find(({ changes }) => changes.some(fits))?.changes.find(fits) ?? this.unsent.find(fits);
   }
@@ -87,8 +100,8 @@ export class Outbox {
   }
 
   /**
-   * Stores all changes up to `dueNumber` as one update. After a failure, the next call continues to write the same
-   * update.
+   * Stores the unsent changes as one Yjs update, except those that are held back while the provider is disconnected
+   * (`dueNumber`). After a failure, the next call continues to write the same update.
    */
   async send(stored: StoredDoc, signal: AbortSignal, isWatched: boolean): Promise<void> {
     const batch = (this.#sending ??= this.#batchOf(this.#due, stored, signal, isWatched));
@@ -139,13 +152,13 @@ export class Outbox {
     const { origin, local } = transaction;
     this.#isEdit = !this.isWaiting && !this.isApplying && !isTidying(transaction, !local);
     if (local) return;
-    // Also collect changes from other sources that Yjs holds back for missing dependencies. If a stored update later
-    // supplies those, Yjs applies the changes in the provider's transaction, and they would look as if they were stored
-    // already.
+    // Also collect changes from other sources, such as another provider, that Yjs has not applied yet because changes
+    // that they depend on are missing. If a stored update later supplies those, Yjs applies the waiting changes in this
+    // provider's transaction, and they would look as if they were stored already.
     const before = this.#heldBack;
     this.#heldBack = heldBackIn(this.doc);
-    // Collect only what was not held back before. Otherwise two providers of one document would send each other the
-    // same changes forever.
+    // Collect only those waiting changes that Yjs did not have before this transaction. Otherwise two providers of one
+    // document would send each other the same changes forever.
     const isNew = (now: Uint8Array): boolean =>
       !before.some((old) => old.length === now.length && old.every((byte, at) => byte === now[at]));
     if (origin !== this.origin) this.add(this.#heldBack.filter(isNew).map(editOf));

@@ -52,8 +52,8 @@ export class Presence {
   add({ sort, value }: Item): void {
     const client = clientOf(sort);
     if (client === this.awareness.clientID) return;
-    // Another sort key means a new provider for the same Y.Doc. It counts its states from zero again, so forget the old
-    // counter.
+    // If a Yjs client's state comes under another sort key than before, a new provider has opened the same Y.Doc. That
+    // provider numbers its awareness states from zero again, so forget the old counter, or they would be ignored.
     if (this.#sorts.get(client) !== sort) this.#forget(client);
     this.#sorts.set(client, sort);
     try {

@@ -22,8 +22,9 @@ export interface ProviderOptions {
   /** With `true`, the provider writes nothing: neither changes nor the user's cursor. */
   readonly readOnly?: boolean | undefined;
   /**
-   * The browser asks the user before leaving a page whose changes are not stored in the cluster. Pass `false` if your
-   * page keeps them on the device, and asks by itself until they are there.
+   * By default, the browser asks the user to confirm before leaving a page whose changes are not stored in the cluster.
+   * Pass `false` if your page stores the changes on the device, and itself asks the user while they are not stored
+   * there yet.
    */
   readonly askBeforeLeaving?: boolean | undefined;
 }
@@ -45,7 +46,10 @@ const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
 /** The browser's window. Its methods are missing in other runtimes. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
 
-/** Stores a Yjs document under one key of an ordered bucket, and shares its changes and cursors with all who have it open (docs/guide/yjs.md). */
+/**
+ * Stores a Yjs document under one key of an ordered bucket, and shares its changes and cursors with all who have it
+ * open (docs/guide/yjs.md).
+ */
 export class KvorumProvider implements AsyncDisposable {
   static {
     markRaw(this);
@@ -72,7 +76,7 @@ export class KvorumProvider implements AsyncDisposable {
   #status: ProviderStatus = "disconnected";
   #isSynced = false;
   #hasLoaded = false;
-  /** The value that the last `saved` event has reported. */
+  /** The value of the property `saved` that the last `saved` event has reported, so that only changes are emitted. */
   #wasSaved = false;
   #destroyed: Promise<void> | undefined;
 
@@ -152,8 +156,8 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Whether a client that loads the document now would get all its changes. It is false until the first load, and after
-   * the stored document was deleted or restored from a backup.
+   * Whether a client that loads the document now would get all changes of this provider's Y.Doc. It is false until the
+   * first load, and after the stored document was deleted or restored from a backup.
    */
   get saved(): boolean {
     return this.#saver.isSaved;
@@ -171,7 +175,10 @@ export class KvorumProvider implements AsyncDisposable {
     this.#events.delete(name, listener);
   }
 
-  /** Undoes `disconnect`: loads the document again, and stores the changes that were made in between. It does nothing after `destroy`. */
+  /**
+   * Undoes `disconnect`: loads the document again, and stores the changes that were made in between. It does nothing
+   * after `destroy`.
+   */
   connect(): void {
     if (this.#destroyed !== undefined || this.#saver.isFollowed) return;
     this.#saver.isFollowed = true;
@@ -270,9 +277,9 @@ export class KvorumProvider implements AsyncDisposable {
     const { signal } = connection;
     this.#setStatus("connecting");
     try {
-      // Only the first load may configure the bucket, so that an open page does not bring back one that was deleted.
-      // And only the first load rejects a TTL: one that was set later is harmless, because the provider's puts override
-      // it.
+      // Only the first load may configure the bucket, so that an open page does not bring back a bucket that was
+      // deleted. And only the first load rejects a bucket with a default TTL. One that was set later is harmless,
+      // because the provider's puts override it.
       await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
     } catch (error) {
@@ -335,8 +342,8 @@ export class KvorumProvider implements AsyncDisposable {
     this.#hasLoaded = true;
     const { follow, publish } = this.#chores;
     follow.recovered();
-    // Set the local state again to advance its counter. Other clients ignore an awareness state whose counter is 0, or
-    // one that they have seen already.
+    // Set the local awareness state again, to advance the counter that Yjs sends with it. Other clients ignore a state
+    // whose counter is 0, or whose counter they have seen already.
     if (this.#destroyed === undefined) this.awareness.setLocalState(this.awareness.getLocalState());
     void publish.hurry();
     this.#setStatus("connected");
@@ -360,14 +367,15 @@ export class KvorumProvider implements AsyncDisposable {
 
   async #compact(): Promise<void> {
     if (this.#saver.entries?.needCompaction !== true) return;
-    // Check again afterwards, because concurrent compactions each leave a full copy of the document.
+    // After a compaction, check again whether one is needed, because concurrent compactions each leave a full copy of
+    // the document.
     if (await this.#stored.compact(this.doc.gc, this.#stopped.signal)) this.#chores.compact.ask();
   }
 
   #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {
     const code = codeOf(error);
-    // Two errors are not reported. A user who may only read cannot publish a cursor, and a program may close its client
-    // once everything is saved.
+    // Two errors are not reported: `forbidden` for the user's cursor, which a user who may only read cannot publish,
+    // and `closed` if the program has closed its client after everything was saved.
     const isHarmless =
       code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
     // A write that exceeds a grant's rate limit is not reported either, because it is only delayed.

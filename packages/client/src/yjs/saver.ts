@@ -18,12 +18,13 @@ import { missingIn } from "./updates.js";
 import { Waiters } from "./waiters.js";
 
 /**
- * How long the cluster must lack content before that is reported as an error. The deletes of a compaction can arrive
- * shortly before the update that replaces them.
+ * For how many milliseconds the cluster must lack content of the document that it once had, before that is reported as
+ * an error. The deletes of a compaction can arrive shortly before the update that replaces them.
  */
 const LOSS_REPORTED_AFTER_MS = 2_000;
 /**
- * If the watch has not reported a write after one to two of these periods, the document is read to confirm the write.
+ * The interval, in milliseconds, at which the saver checks for acknowledged writes that the document's watch has not
+ * reported. It reads the document to see that such a write is stored, after one to two of these intervals.
  */
 const WATCH_PATIENCE_MS = 3_000;
 
@@ -45,8 +46,8 @@ export class Saver {
   readonly outbox: Outbox;
   readonly waiters = new Waiters();
   /**
-   * Whether the provider is watching the document, or trying to. If so, the provider does the first load, and otherwise
-   * the saver must.
+   * Whether the provider is watching the document, or trying to. If so, the provider reads the stored document for the
+   * first time. Otherwise the saver must do that itself, to learn which changes the cluster lacks.
    */
   isFollowed = false;
   /** The stored updates, as far as the watch has reported them. Undefined while there is no watch. */
@@ -54,16 +55,19 @@ export class Saver {
   readonly #sending: Chore;
   readonly #confirming: Chore;
   /**
-   * Set while the cluster lacks content that it once had, as after a delete or a restore. `cancel` stops the timer that
-   * reports this, and `error` is set once it has been reported.
+   * Set while the cluster lacks content of the document that it once had, as after a delete or a restore. `cancel`
+   * stops the timer that reports this, and `error` is set once it has been reported.
    */
   #loss: { readonly cancel: () => void; error?: Error } | undefined;
   /**
-   * Whether the stored updates must be compared with the document, because the watch has reported an item that may
-   * begin or end a loss of content.
+   * Whether `review` must compare the stored updates with the Y.Doc. That is so after the watch has reported a delete
+   * that may have removed content from the cluster, or an update that may have brought lost content back.
    */
   #mustCompare = false;
-  /** The number of the last change that the cluster has rejected because the user may not write. */
+  /**
+   * The sequence number of the last automatic change (tidying.ts) that the cluster has rejected because the user may
+   * not write. Automatic changes up to this number no longer count as unsaved.
+   */
   #refusedNumber = 0;
   #hasWarned = false;
 
@@ -96,7 +100,8 @@ export class Saver {
 
   /**
    * Saves at once, and resolves when the changes so far are stored. Unlike `flush`, it ignores content that the cluster
-   * has lost since, and the changes of a read-only provider. With `isPatient`, it keeps waiting during an outage.
+   * has lost after storing it, and the changes of a read-only provider. With `isPatient`, it keeps waiting during an
+   * outage.
    */
   async finish(isPatient: boolean): Promise<void> {
     const { outbox } = this;
@@ -117,7 +122,10 @@ export class Saver {
     await this.waiters.until(() => this.#loss === undefined, true, this.#loss?.error ?? this.#endReason);
   }
 
-  /** Sends and confirms the unsaved changes now, without the usual delays. */
+  /**
+   * Sends the unsaved changes now, without the usual delay, and reads the document if that is needed to check that they
+   * are stored.
+   */
   saveNow(): void {
     void this.#sending.hurry();
     this.confirmByRead();
@@ -139,7 +147,8 @@ export class Saver {
   /** Holds back later changes until `resume`. The changes made so far are still saved. */
   pause(): void {
     const { outbox } = this;
-    // Before the first load, the changes so far are not numbered yet. `read` then calls this method again.
+    // Before the first load, the document's content has not been queued as numbered changes, so no limit can be set
+    // yet. `read` calls this method again after that load.
     if (!(outbox.isWaiting && this.isOwing)) outbox.dueNumber = Math.min(outbox.dueNumber, outbox.lastNumber);
     this.isFollowed = false;
     this.saveNow();
@@ -170,8 +179,9 @@ export class Saver {
     const missing = missingIn([...entries.updates, ...recent, ...outbox.unsent.map(({ update }) => update)], doc);
     outbox.isWaiting = false;
     if (isFirst) outbox.add(missing);
-    // While a watch is running, it decides whether content is lost, because it is more current than this read. The
-    // exception is content that is missing while the user has an unconfirmed edit.
+    // While a watch is running, its events decide whether the cluster has lost content, because they are more current
+    // than this read. The exception is content that is missing while the user has an edit that is not yet known to be
+    // stored.
     else if (this.entries === undefined || (missing.length > 0 && this.#hasEdit)) this.#setLoss(missing.length > 0);
     if (isFirst && !this.isFollowed) this.pause();
     use?.(entries, present);
@@ -179,7 +189,10 @@ export class Saver {
     this.saveNow();
   }
 
-  /** Call it when the watch has ended, or has missed changes. The writes so far must then be confirmed by a read. */
+  /**
+   * Call it when the watch has ended, or has missed changes. It can then no longer show that the writes so far are
+   * stored, so a read must do that.
+   */
   unwatch(): void {
     this.entries = undefined;
     for (const batch of this.outbox.batches) batch.isWatched = false;
@@ -192,7 +205,8 @@ export class Saver {
   noteItem(sort: string, item: Item | undefined): Uint8Array | undefined {
     const isOwn = this.outbox.batches.some(({ unseen }) => unseen.delete(sort));
     if (item === undefined) {
-      // The watch may skip the put of one of this saver's own items, and report only its delete.
+      // The delete may have removed content if no compaction has replaced the item. That is also assumed for an item
+      // that this saver has just written, because the watch may skip its put, and report only its delete.
       const mayBeLoss = this.entries?.delete(sort) === "unreplaced" || isOwn;
       this.#mustCompare ||= mayBeLoss && this.#loss === undefined;
       return undefined;
@@ -203,8 +217,9 @@ export class Saver {
   }
 
   /**
-   * Call it after each response of the watch. It checks for lost content if necessary, and confirms each batch that the
-   * watch has reported. That is safe because the watch has then reported all earlier deletes too.
+   * Call it after each response of the watch. If the watch has reported deletes that may have removed content, this
+   * checks whether they have. It also counts each written batch of changes as stored once the watch has reported its
+   * items. That is safe because the watch has then reported all earlier deletes too.
    */
   review(): void {
     const { outbox, entries } = this;
@@ -214,8 +229,8 @@ export class Saver {
       const unseen = outbox.written.flatMap((batch) => (seen.includes(batch) ? [] : batch.changes));
       const coming = [...unseen, ...outbox.unsent].map(({ update }) => update);
       this.#setLoss(missingIn([...entries.updates, ...coming], this.plan.doc).length > 0);
-      // A batch that the watch has not reported yet was counted as present, but may have been deleted too. So compare
-      // again next time.
+      // The comparison above has assumed that the cluster has the written batches which the watch has not reported yet.
+      // They may have been deleted too, so if there are any, compare again next time.
       this.#mustCompare = outbox.batches.length > seen.length;
     }
     this.#advance(seen);
@@ -257,8 +272,8 @@ export class Saver {
   }
 
   /**
-   * Whether all changes up to `lastNumber` are confirmed. Automatic changes (see tidying.ts) that cannot be saved are
-   * ignored, because each reader makes them again for itself.
+   * Whether all changes up to the sequence number `lastNumber` are stored, as the watch or a read has shown. Automatic
+   * changes (see tidying.ts) that cannot be saved are ignored, because each reader makes them again for itself.
    */
   #hasStored(lastNumber: number): boolean {
     const excusedNumber = this.plan.isReadOnly || this.#loss !== undefined ? Infinity : this.#refusedNumber;
@@ -292,8 +307,8 @@ export class Saver {
    */
   #storeAgain(): void {
     const { outbox } = this;
-    // The update takes the number of the first unconfirmed edit, so that a `flush` which waits for that edit waits for
-    // this update too.
+    // The update with the whole document takes the sequence number of the first edit that is not known to be stored, so
+    // that a `flush` which waits for that edit waits for this update too.
     const number = outbox.find(({ isEdit }) => isEdit)?.number ?? 0;
     outbox.unsent.push({ update: Y.encodeStateAsUpdate(this.plan.doc), isEdit: true, number });
     this.#setLoss(false);

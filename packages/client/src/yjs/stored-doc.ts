@@ -9,14 +9,14 @@ import { PRESENCE } from "./presence.js";
 import { applyAll, covers, isYjsTooOld, missingIn } from "./updates.js";
 
 /**
- * The largest item that is written. It is well below the default limit of a value, so that one piece of an update does
- * not occupy a slow connection for long.
+ * The size in bytes above which a Yjs update is split into several items. It is well below the default limit of a
+ * value, so that one piece of an update does not occupy a slow connection for long.
  */
 const PIECE_BYTES_MAX = 256 * 1024;
 const PIECE_BYTES_MIN = 256;
 /**
- * How many deletes run concurrently. They are few enough that the writes of the user's keystrokes do not queue behind
- * them.
+ * How many deletes of items run concurrently, as after a compaction. They are few enough that the writes of the user's
+ * keystrokes do not queue behind them.
  */
 const DELETES_AT_ONCE = 32;
 
@@ -24,7 +24,10 @@ const DELETES_AT_ONCE = 32;
 export interface Writing {
   /** Stores the update. After a failure, the next call continues with the piece that failed. */
   readonly write: () => Promise<void>;
-  /** The sort keys of the puts that have started. The saver removes each when the watch reports it. */
+  /**
+   * The sort keys of this update's puts that have started, and that the document's watch has not reported yet. The
+   * saver removes each when the watch reports it.
+   */
   readonly unseen: Set<string>;
 }
 
@@ -92,9 +95,9 @@ export class StoredDoc {
 
   /**
    * Reads all stored updates. A range query is not a snapshot, so a compaction may delete items before the query
-   * reaches them. But its result sorts after the items that it replaces, so the query still finds that. The replicas
-   * may have served the last page before the result was written, so the end of the range is read again until no newer
-   * generation appears.
+   * reaches them. But the compaction's result sorts after the items that it replaces, so the query still finds that
+   * result. The replicas may have served the last page before the result was written, so the end of the range is read
+   * again until no result of a newer compaction appears.
    */
   async read(signal: AbortSignal | undefined, onPresence?: (item: Item) => void): Promise<Entries> {
     const entries = new Entries(this.invalid);
@@ -152,7 +155,7 @@ export class StoredDoc {
     if (await this.#withdrawIfOutdated(result, entries, doc, signal)) return false;
 
     // An update with missing pieces may still be in the middle of being written. So it is deleted only if its summary
-    // shows that the compacted document has all its content (I1308).
+    // (item 0, which lists its insertions and deletions) shows that the compacted document has all its content (I1308).
     const replaced = entries.all.filter(
       ({ update, isInvalid, items }) =>
         !isInvalid && (update !== undefined || items.get(0)?.value.every((summary) => covers(doc, summary))),
@@ -184,8 +187,8 @@ export class StoredDoc {
 
   /**
    * Deletes a compaction's own result, whose sort keys are `result`, if it would bring back content that a delete or a
-   * restore has removed since the compaction's `read`. Returns whether it did. That is always safe, because the
-   * compaction has not deleted anything else yet.
+   * restore has removed since the compaction's `read`. Returns whether it did. Deleting the result is always safe,
+   * because the compaction has not yet deleted the updates that it replaces.
    */
   async #withdrawIfOutdated(result: Set<string>, read: Entries, doc: Y.Doc, signal: AbortSignal): Promise<boolean> {
     const { all } = await this.read(signal);
@@ -200,8 +203,8 @@ export class StoredDoc {
   }
 
   /**
-   * Deletes the items of these updates. The summaries go last, so that a later compaction can still remove the pieces
-   * if this is interrupted.
+   * Deletes the items of these updates. The summary of a split update (its item 0) goes last, because a later
+   * compaction needs it to remove the remaining pieces if this is interrupted.
    */
   async #deleteEntries(entries: readonly Entry[], signal: AbortSignal): Promise<void> {
     await this.#delete(
@@ -226,7 +229,9 @@ function nextGeneration(entries: Entries): number {
   return 1 + entries.all.reduce((highest, { generation }) => Math.max(highest, generation), 0);
 }
 
-/** Reports a version of Yjs that is too old. It does not throw, because documents can still be read and written with it. */
+/**
+ * Reports a version of Yjs that is too old. It does not throw, because documents can still be read and written with it.
+ */
 export function checkYjs(report: (error: Error) => void): void {
   if (!isYjsTooOld()) return;
   const why = "with the installed version, a compaction never removes the pieces of an interrupted write";

@@ -16,9 +16,10 @@ export interface Change {
  * does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call it in
  * `afterTransaction`, because Yjs drops the deleted content after that.
  *
- * `isCopy` says that the transaction applies a local copy of the document. Removed formatting marks then count as
- * automatic too. Yjs removes redundant ones by itself, which is otherwise recognized by when it happens, and a copy
- * does not tell that.
+ * `isCopy` says that the transaction applies changes that were made earlier or elsewhere, such as a local copy of the
+ * document. Removed formatting marks then count as automatic too. Yjs removes redundant marks by itself. The provider
+ * normally recognizes that because it happens while stored updates are being applied, but a copy does not tell when its
+ * changes were made.
  */
 export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean {
   const { doc, beforeState, afterState, deleteSet } = transaction;

@@ -5,8 +5,8 @@ import { isTidying, type Change } from "./tidying.js";
 /** The most updates that are passed to one call of `Y.mergeUpdates`, whose time is quadratic in their number. */
 const MERGED_AT_ONCE = 16;
 /**
- * A batch of up to this many updates is merged. A larger one is encoded from the document, which is more compact but
- * repeats all deletions in the document's history.
+ * `batchOf` combines up to this many updates with `Y.mergeUpdates`. More are encoded from the document instead, which
+ * is more compact but repeats all deletions in the document's history.
  */
 const MERGED_KEYSTROKES_MAX = 500;
 
@@ -77,8 +77,8 @@ export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Change[] 
   let isEdit = true;
   applyAll(known, updates);
   known.on("afterTransaction", (transaction: Y.Transaction) => (isEdit = !isTidying(transaction, true)));
-  // A diff by state vectors always includes all of the document's deletions. So apply it to `known`, whose `update`
-  // event has only what is really new.
+  // A diff by state vectors always includes all of the document's deletions, even those that `updates` have. So apply
+  // the diff to `known`, whose `update` event then has only what `known` lacked.
   known.on("update", (update: Uint8Array) => missing.push({ update, isEdit }));
   applyAll(known, [Y.encodeStateAsUpdate(doc, Y.encodeStateVector(known))]);
   return missing;
