@@ -1,4 +1,7 @@
-/** The codec that follows from the options of `kv.documents`, `kv.bucket` and `kv.consistentBucket` (I992). */
+/**
+ * Chooses the codec for the options that a program gives to `kv.documents`, `kv.bucket` or `kv.consistentBucket`
+ * (I992).
+ */
 import { refuseUnlisted } from "../../base/unknown-options.js";
 import { ValidationError } from "../../base/errors.js";
 import type { Codec } from "./codec.js";
@@ -8,8 +11,8 @@ import { isSchema } from "./schema.js";
 
 const NO_SCHEMA = {};
 /**
- * Caches one codec for each schema. Programs often open a bucket anew for each request, and their updates can share
- * more writes if they have the same codec object.
+ * Caches one codec for each schema. Programs often open a bucket anew for each request, and concurrent updates of a key
+ * can be combined into one write more often if their bucket objects have the same codec object.
  */
 const codecs = new WeakMap<object, Codec<unknown>>();
 

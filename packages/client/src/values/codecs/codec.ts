@@ -3,13 +3,14 @@
  * content type.
  */
 
-/** What a codec may know about stored bytes. */
+/** What a codec's `decode` is told about the stored bytes that it decodes. */
 export interface StoredForm {
   /** The content type that the value was written with. Another program may have used another codec. */
   readonly contentType: string;
   /**
-   * The causal context of the read. A codec that wraps `json()` should pass this whole object on, so that a later write
-   * with this context cannot store a number that the read has rounded.
+   * The causal context of the read that returned the bytes. `json()` remembers under this context which decimal numbers
+   * it had to round, so that a later write with the same context does not store the rounded ones. A codec that wraps
+   * `json()` should therefore pass this whole object on to its `decode`.
    */
   readonly context?: string | undefined;
 }

@@ -11,7 +11,10 @@ import { withOwnBytes } from "./own-bytes.js";
 import { isSchema, withSchema } from "./schema.js";
 import { strictText } from "./utf8.js";
 
-/** One half of a surrogate pair. UTF-8 cannot encode it; `TextEncoder` would silently replace it and so change the value. */
+/**
+ * Matches one half of a UTF-16 surrogate pair that lacks its other half. UTF-8 cannot encode such a character, and
+ * `TextEncoder` would silently replace it and so change the value.
+ */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 type Options = SchemaOptions & NumberOptions;
@@ -62,7 +65,7 @@ export function text(): Codec<string> {
   });
 }
 
-/** Bytes without conversion. A write copies them. */
+/** A codec that stores bytes without conversion. A write copies them, so the program may reuse its array. */
 export function bytes(contentType?: string): Codec<Uint8Array> {
   return withOwnBytes({
     contentType: contentType ?? "application/octet-stream",
@@ -76,8 +79,9 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
 }
 
 /**
- * Whether a codec's first argument looks like its options. Any other object is rejected, because it may be a schema of
- * an unsupported kind, and ignoring that would store values without validation.
+ * Whether the first argument of `json()` or `msgpack()` looks like the codec's options. The caller rejects any other
+ * object that is not a Standard Schema, because it may be a schema of an unsupported kind, and ignoring that would
+ * store values without validation.
  */
 function isOptions(first: unknown): first is NumberOptions {
   if (typeof first !== "object" || first === null) return false;

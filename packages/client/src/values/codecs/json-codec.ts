@@ -15,18 +15,20 @@ import { jsonFormat, refuseChange } from "./value-check.js";
 export const JSON_TYPE = "application/json";
 
 /**
- * A random prefix. `JSON.parse` and `JSON.stringify` support neither bigints nor exact digits, so such numbers pass
- * through them as strings with this prefix. Being random, it cannot be forged by a stored string.
+ * Returns a random prefix, which is the same on each call. `JSON.parse` and `JSON.stringify` support neither bigints
+ * nor exact digits, so such numbers pass through them as strings with this prefix. It is random so that no stored
+ * string can be mistaken for such a number.
  */
 const mark = drawnOnce();
 
 /**
  * Creates the JSON codec. `takesToJson` allows objects with a `toJSON` method, such as dates. It is set if there is a
- * schema, which can convert their JSON back.
+ * schema, which can convert their JSON back. `bigint` is the codec's option of that name.
  */
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
-  // Without the option, a large integer stays a number if that prints the same digits, as all do that JavaScript wrote.
+  // With the option `bigint`, every integer beyond the safe range is read as a bigint. Without it, such an integer
+  // stays a number if the number prints with the same digits, as every number does that JavaScript has written.
   const isBig = (token: string): boolean =>
     isInteger(token) && !Number.isSafeInteger(Number(token)) && (bigint || !isExact(token));
   const parse = (text: string, context?: string): unknown => {
@@ -39,7 +41,8 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
     return parseMarked(text, isBig, BigInt);
   };
   const encode = (value: unknown, read: ReadNumbers | undefined, isMarked: boolean): Uint8Array => {
-    // A replacer makes `JSON.stringify` several times slower, so without the option, try first without one.
+    // The replacer that handles bigints makes `JSON.stringify` several times slower. So unless the option `bigint` is
+    // set, first try without the replacer.
     const plain = bigint ? undefined : withoutBigints(value);
     let text = plain ?? (JSON.stringify(value, markBigint) as string | undefined);
     if (text === undefined) throw new TypeError(`${typeof value} cannot be encoded as JSON`);
@@ -77,7 +80,8 @@ function withoutBigints(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch {
-    // If a bigint was not the cause, the attempt with the replacer throws the same error.
+    // The caller tries again with a replacer for bigints. If a bigint was not the cause, that attempt throws the same
+    // error.
     return undefined;
   }
 }

@@ -25,8 +25,8 @@ interface SchemaAids {
    */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
   /**
-   * Prepares a patch of the stored value `bytes`: migrates the value, and adds the defaults that the patch needs.
-   * Undefined if the bytes are not JSON.
+   * Prepares the stored value `bytes` for a patch: migrates it, and adds the schema's defaults that the patch needs.
+   * Undefined if the bytes cannot be decoded.
    */
   patchable(
     bytes: Uint8Array,
@@ -40,8 +40,8 @@ interface SchemaAids {
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
   /**
-   * Whether `value` equals the schema's output from when it was encoded to `bytes`, that is, whether the schema added
-   * and converted nothing.
+   * Whether `value` equals the output that the schema gave when `value` was encoded to `bytes`. If so, the schema has
+   * added and converted nothing.
    */
   isOutput(value: unknown, bytes: Uint8Array): boolean;
 }
@@ -58,8 +58,8 @@ interface MergeAids {
 type Decoding = { readonly decode: object };
 
 /**
- * The aids of each codec. The key is the codec's `decode` function, so that a copy of the codec keeps them unless it
- * replaces `decode`.
+ * The extra functions that each of this package's codecs offers to merges and edits. The key is the codec's `decode`
+ * function, so that a copy of the codec still has them, unless the copy replaces `decode`.
  */
 const aids = new WeakMap<object, MergeAids>();
 
@@ -81,8 +81,9 @@ export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array
 }
 
 /**
- * The functions of the codec's schema, or undefined if it has none. It is also undefined if the program has copied the
- * codec and replaced its `encode`, because these functions would bypass that.
+ * Returns the functions that edit and patch values through the codec's schema, or undefined if the codec has no schema.
+ * The result is also undefined if the program has copied the codec and replaced its `encode`, because those functions
+ * would bypass the replacement.
  */
 export function schemaOf<T>(codec: Codec<T>): SchemaAids | undefined {
   return givesOwnBytes(codec) ? aids.get((codec as Decoding).decode)?.schema : undefined;

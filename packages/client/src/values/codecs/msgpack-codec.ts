@@ -39,7 +39,7 @@ function withoutBigints(value: unknown): Uint8Array | undefined {
   try {
     return encode(value, { ignoreUndefined: true });
   } catch {
-    // If a bigint was not the cause, the attempt that allows them throws the same error.
+    // The caller tries again with bigints allowed. If a bigint was not the cause, that attempt throws the same error.
     return undefined;
   }
 }

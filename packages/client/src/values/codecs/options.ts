@@ -1,10 +1,11 @@
-/** The options of the codecs, which buckets of JSON values take too. */
+/** The options of the codecs. `kv.documents` and the other calls that open a bucket of JSON values take them too. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 export interface NumberOptions {
   /**
-   * All integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and not only those that a number would round.
-   * Small bigints can be written too. They are read as numbers, unless a schema refuses a number there.
+   * With `true`, all integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and not only those that a number
+   * would round. Small bigints can then be written too. They are read back as numbers, unless a schema rejects a number
+   * there.
    */
   readonly bigint?: boolean | undefined;
 }

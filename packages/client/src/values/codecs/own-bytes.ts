@@ -7,8 +7,8 @@ import type { Codec } from "./codec.js";
 type Encoding = { readonly encode: object };
 
 /**
- * The `encode` functions that return new memory. The function is tracked and not its codec, because a copy of a codec
- * may replace it.
+ * The `encode` functions that return newly allocated bytes from each call, which a write need not copy. The function is
+ * tracked and not its codec, because a copy of a codec may have another `encode`.
  */
 const encoders = new WeakSet<object>();
 

@@ -7,20 +7,30 @@ import { isExact, isLong, isLost } from "@kvorum/core/checks";
 import { Recent } from "../../base/recent.js";
 import type { Codec } from "./codec.js";
 
-/** The numbers of one read. Each JavaScript number maps to the texts in the stored versions that were parsed to it. */
+/**
+ * The numbers in the JSON that one read has returned, for a read that had to round at least one of them. Each
+ * JavaScript number maps to the stored texts that were parsed to it.
+ */
 export type ReadNumbers = Map<number, Set<string>>;
 
 const REMEMBERED = 100_000;
-/** The numbers of recent reads, by causal context. They serve writes that pass that context. */
+/**
+ * For recent reads that had to round a number, by their causal context: the stored texts of their numbers. A write with
+ * that context uses them to restore the stored digits, or to refuse to store a rounded number.
+ */
 const byContext = new Recent<ReadNumbers>(REMEMBERED / 10);
 /**
- * The stored text of rounded numbers, by their rounded value. It serves writes without the read's context, such as a
- * copy to another key. It has only numbers so long or large that a program would not produce them by chance.
+ * The stored text of numbers that a read has rounded, by their rounded value. It lets a write without that read's
+ * context, such as a copy to another key, detect that it would store a rounded number. It has only numbers so long or
+ * large that a program would not produce them by chance.
  */
 const byValue = new Recent<string>(REMEMBERED);
 let hasRounded = false;
 
-/** Remembers the numbers of a stored value of which at least one was rounded. `tokens` are their stored texts. */
+/**
+ * Remembers the numbers of a stored value in which a read had to round at least one, so that later writes can recognize
+ * them. `tokens` are the numbers' stored texts, and `context` is the read's causal context.
+ */
 export function remember(tokens: readonly string[], context: string | undefined): void {
   const read: ReadNumbers = readWith(context) ?? new Map();
   for (const token of tokens) {
@@ -38,8 +48,9 @@ export function readWith(context: string | null | undefined): ReadNumbers | unde
 }
 
 /**
- * Calls `codec.encode`, and passes the numbers of the read as a second argument. Only this package's codecs use that
- * argument, which is not part of {@link Codec}.
+ * Calls `codec.encode`. If the value comes from a read that had to round a number, `read` has the stored text of each
+ * number in that read. It is passed as a second argument, so that the codec can restore the stored digits, or refuse to
+ * store a rounded number. Only this package's codecs use that argument, which is not part of {@link Codec}.
  */
 export function encodeWith<T>(
   codec: Codec<T>,
@@ -51,8 +62,9 @@ export function encodeWith<T>(
 }
 
 /**
- * If `number` is a long decimal fraction that the read has rounded, returns its stored digits, so that a write can
- * restore them.
+ * If `number` is a long decimal fraction that a read has rounded, returns its stored digits, so that a write can
+ * restore them. `read` has the stored texts of that read's numbers. Undefined if several different texts were parsed to
+ * `number`.
  */
 export function digitsFor(number: number, read: ReadNumbers | undefined): string | undefined {
   const [token, other] = read?.get(number) ?? [];

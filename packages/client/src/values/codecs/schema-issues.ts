@@ -12,13 +12,13 @@ export const DATE_REMEDY =
 const LARGE_INTEGER =
   "is an integer that a number would round: accept it with z.bigint() and the option bigint: true, or as a string with z.coerce.string()";
 
-/** The issues that a schema found, in one readable line. */
+/** An error whose message lists the issues that a schema has found in a value. */
 export class SchemaIssues extends Error {
   override readonly name = "SchemaIssues";
 
   /**
-   * `dates` are the paths at which the schema expects a `Date`, but got the string that JSON has made of one.
-   * `stored` is the value that was read, if the issues are about that.
+   * `dates` are the paths at which the schema expects a `Date`, but got the string that JSON has made of one. `stored`
+   * is the rejected value if it came from a read, and is undefined if it was about to be written.
    */
   constructor(
     readonly issues: Issues,

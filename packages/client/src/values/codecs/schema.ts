@@ -48,8 +48,8 @@ const warnedOfDates = new WeakSet<object>();
 class CheckedFormat<T> {
   readonly #exact: ExactFormat;
   /**
-   * The schema's output for each encoded value, by its bytes. If that equals what the program wrote, an update need not
-   * decode the bytes again for its result.
+   * For the bytes of each value that was encoded, the schema's output for that value. If the output equals what the
+   * program wrote, an update can return the program's value, and need not decode the bytes again.
    */
   readonly #outputs = new WeakMap<Uint8Array, unknown>();
   /** The bytes of the stored values that the schema accepted only after `migrate`. */
@@ -100,8 +100,8 @@ class CheckedFormat<T> {
   }
 
   /**
-   * Returns a stored value together with what the schema shows for it. If it needs `migrate`, the migrated value counts
-   * as the stored one, so that the next write stores the new shape.
+   * Decodes a stored value, and returns it together with the schema's output for it. If the value needs `migrate`, the
+   * migrated value counts as the stored one, so that the next write stores the new shape.
    */
   partOf(bytes: Uint8Array): Part | Promise<Part> {
     const stored = this.#exact.decode(bytes);
@@ -142,14 +142,17 @@ class CheckedFormat<T> {
       const shown = valueAt(edit.output, path);
       const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
       if (!isConverted || !same(set, valueAt(stored, path))) continue;
-      // `source` is newer than what the program has read. So this may be no change by the program, but its old, already
-      // converted value of a field that another writer has changed. Storing that would convert it twice.
+      // The schema converts this field on each read, and the program's value would be stored for it as it is. But
+      // `source` is newer than what the program has read. So the program may not have changed the field at all: this
+      // may be the old, already converted value of a field that another writer has changed since. Storing that would
+      // convert it twice.
       if (source.isLater === true)
         throw new TypeError(
           `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
         );
-      // The program has read the schema's output, and what it sets would be stored as the input. Nothing tells a new
-      // input from a number that was computed from the output, which the next read would convert twice (I1739).
+      // The program has read the converted value of this field, and what it sets would be stored unconverted. There is
+      // no way to tell whether it has set a new unconverted value, or one that it computed from the converted value.
+      // The next read would convert the latter twice, so reject the write (I1739).
       if (old.shown !== undefined)
         throw new TypeError(
           `the schema converts ${path.join(".") || "the value"} at each read, and would convert the new value again: set its stored value with patch, or convert it outside the schema`,
@@ -236,8 +239,8 @@ class CheckedFormat<T> {
     try {
       return (yield* waited(this.#read(bytes))).value;
     } catch (error) {
-      // If the schema rejects the JSON of a date that is only a default, the write succeeds without storing that
-      // default. No error would tell the program, so print a warning.
+      // If the schema rejects the JSON of a date that is only a default, the caller catches this error, and the write
+      // succeeds without storing that default. No error would tell the program, so print a warning.
       const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
       if (path && !warnedOfDates.has(this.schema)) {
         warnedOfDates.add(this.schema);

@@ -1,19 +1,25 @@
-/** Finds what a format would silently change: both JSON and MessagePack turn a Map into `{}`, and JSON turns NaN into null. */
+/**
+ * Finds the parts of a value that encoding would silently change. For example, both JSON and MessagePack turn a Map
+ * into `{}`, and JSON turns NaN into null.
+ */
 import { isBytes } from "../../base/is-bytes.js";
 import { roundedBy, type ReadNumbers } from "./rounded.js";
 
 /**
- * What a format does with an object that is not an array: it writes its fields, keeps it as it is, or turns it into
- * something else, which `into` describes.
+ * What JSON or MessagePack does with an object that is not an array: it writes the object's fields, preserves the
+ * object as it is (`kept`), or turns it into something else, which `into` describes.
  */
 type Fate = "fields" | "kept" | { readonly into: string };
 
 export interface Format {
   readonly name: string;
   readonly keepsNaN: boolean;
-  /** Whether small bigints may be written too. They are read back as numbers. */
+  /** Whether bigints that fit a JavaScript number may be written too. They are read back as numbers. */
   readonly keepsBigint?: boolean;
-  /** The numbers of the read whose value is being replaced, to detect those that it has rounded. */
+  /**
+   * If the write replaces a value in which a read had to round a number: the stored texts of that value's numbers. They
+   * let the check detect that a rounded number would be stored.
+   */
   readonly read?: ReadNumbers;
   readonly fateOf: (value: object) => Fate;
 }
@@ -41,14 +47,14 @@ export const msgpackFormat: Format = {
 };
 
 /**
- * An instance of a program's own class is written field by field. Built-in classes such as Map do not keep their
- * content in fields, so it would be lost.
+ * Says how an object without special support is encoded. A plain object or an instance of a program's own class is
+ * written field by field. Built-in classes such as Map do not hold their content in fields, so it would be lost.
  */
 function fateOfFields(value: object): Fate {
   return Object.prototype.toString.call(value) === "[object Object]" ? "fields" : { into: "an empty object" };
 }
 
-/** @throws TypeError that says what the format would change. */
+/** @throws TypeError if encoding `value` in this format would change a part of it. The message names that part. */
 export function refuseChange(format: Format, value: unknown, read: ReadNumbers | undefined): void {
   const change = changeBy(read instanceof Map ? { ...format, read } : format, value);
   if (change !== undefined) throw new TypeError(change(""));

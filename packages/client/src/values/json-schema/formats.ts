@@ -1,4 +1,7 @@
-/** The values of the keyword `format` that nodes enforce. Each accepts all that Zod or Pydantic writes for it. */
+/**
+ * The values of the JSON Schema keyword `format` that nodes enforce. Each format accepts every string that Zod or
+ * Pydantic writes for it.
+ */
 import { Pattern, type Spend } from "./pattern.js";
 
 const TIME = String.raw`([01]\d|2[0-3]):[0-5]\d(:([0-5]\d|60)(\.\d+)?)?([Zz]|[+-]\d\d:?\d\d)?`;
@@ -20,18 +23,18 @@ const PATTERNS = {
   uri: String.raw`^[A-Za-z][A-Za-z0-9+.-]{0,63}:`,
   uuid: uuid("[0-9a-fA-F]"),
   ...Object.fromEntries(["1", "3", "4", "5", "6", "7", "8"].map((version) => [`uuid${version}`, uuid(version)])),
-  // Any string has these formats.
+  // The following formats accept any string, so their pattern is empty.
   password: "",
   binary: "",
   path: "",
 };
 
-/** A host name's conversion to ASCII takes quadratic time. */
+/** Only this many characters of a `uri` are parsed, because converting a host name to ASCII takes quadratic time. */
 const URL_CHARS_MAX = 8_192;
 
 const hasRealDate = (text: string): boolean => new Date(text.slice(0, 10)).toJSON()?.startsWith(text.slice(0, 10));
 
-/** What a pattern cannot say. */
+/** Additional checks, by format, for what a regular expression cannot express, such as whether a date exists. */
 const FURTHER: Partial<Record<string, (text: string, spend: Spend) => boolean>> = {
   date: hasRealDate,
   "date-time": hasRealDate,

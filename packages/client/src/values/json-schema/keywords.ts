@@ -1,13 +1,22 @@
-/** The keywords that a bucket's schema may have. Any other is refused by name, so that none is silently ignored. */
+/**
+ * The JSON Schema keywords that a bucket's schema may have. A schema with any other keyword is rejected with an error
+ * that names it, so that no keyword is silently ignored.
+ */
 import { FORMAT_NAMES } from "./formats.js";
 import { Pattern } from "./pattern.js";
 
 type Schema = Record<string, unknown>;
 
-/** Added to each subschema, with an estimate of the work that it takes by itself. */
+/**
+ * A keyword of our own that is added to each subschema. Its value estimates the work of checking that subschema,
+ * without the subschemas in it, so that the validator can stop a check that costs too much.
+ */
 export const COST = "kvorumCost";
 
-/** These describe a value, and demand nothing. The `oneOf` beside a `discriminator` says the same. */
+/**
+ * The keywords that only describe a value and require nothing of it, so the validator does not get them.
+ * `discriminator` is among them because the `oneOf` next to it already enforces the same.
+ */
 const ANNOTATIONS = new Set(
   "title description default examples example deprecated readOnly writeOnly discriminator id $comment $schema".split(
     " ",
@@ -26,8 +35,9 @@ const LOCAL_REFERENCE = /^#(\/(\$defs|definitions)\/[^/]+)?$/;
 const DEPTH_MAX = 32;
 
 /**
- * The schema as the validator gets it: without annotations, and with the cost of each part.
- * @throws Error that names the keyword and its place, if one cannot be enforced.
+ * Returns a JSON Schema in the form that the validator gets: without annotations such as `title`, and with the
+ * estimated cost of checking each subschema. `at` is the path of `schema` within the whole schema.
+ * @throws Error that names the keyword and its path, if a keyword cannot be enforced.
  */
 export function enforceable(schema: unknown, at = "#", depth = 0): unknown {
   if (typeof schema === "boolean") return schema;
@@ -54,7 +64,10 @@ export function enforceable(schema: unknown, at = "#", depth = 0): unknown {
   return { [COST]: cost, ...result };
 }
 
-/** Zod names formats of its own, such as `cuid`, and states each as a pattern too. */
+/**
+ * Whether `keyword` can be dropped because the subschema's `pattern` enforces the same. Zod emits formats of its own,
+ * such as `cuid`, and states each as a pattern too.
+ */
 function isSaidByPattern(keyword: string, { pattern, format }: Schema): boolean {
   const isUnknownFormat = keyword === "format" && !FORMAT_NAMES.includes(format as string);
   return pattern !== undefined && (isUnknownFormat || keyword === "contentEncoding");

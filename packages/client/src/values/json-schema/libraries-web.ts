@@ -1,4 +1,7 @@
-/** Takes the place of libraries.ts in bundles for browsers. Ajv compiles code, which many pages and edge workers forbid. */
+/**
+ * Replaces libraries.ts in bundles for browsers, and throws instead of loading the JSON Schema validator. That
+ * validator, Ajv, generates code at run time, which many pages and edge workers forbid.
+ */
 function refuse(): never {
   throw new Error("the fake can enforce a schema only in Node.js");
 }

@@ -1,4 +1,7 @@
-/** Loads the validator's libraries at the first schema, so that other nodes and commands start without them. */
+/**
+ * Loads the JSON Schema validator's libraries only when the first schema is used, so that nodes and commands that use
+ * no schema start without loading them.
+ */
 import Module from "node:module";
 import type * as Regexpp from "@eslint-community/regexpp";
 import type * as Ajv from "ajv/dist/2020.js";

@@ -5,7 +5,7 @@
 import type { AST } from "@eslint-community/regexpp";
 import { loadRegexpp } from "./libraries.js";
 
-/** Counts steps of work, and throws when there were too many. */
+/** Charges steps of work to the running validation of a value, and throws once that has used up its limit of steps. */
 export type Spend = (steps: number) => void;
 
 type State = { seenAt?: number } & (
@@ -15,7 +15,7 @@ type State = { seenAt?: number } & (
   | { readonly kind: "assertion"; readonly holds: (text: string, at: number) => boolean; readonly next: State }
 );
 
-/** `a{1000}` has a thousand states. */
+/** The most states that a pattern's automaton may have. Repetitions are expanded, so `a{1000}` alone has a thousand. */
 const STATES_MAX = 10_000;
 
 export class Pattern {
@@ -24,7 +24,10 @@ export class Pattern {
   readonly #flags: string;
   readonly #classes = new Map<string, (code: number) => boolean>();
   #states = 0;
-  /** Numbers the positions of all runs, so that a state need not be reset between them. */
+  /**
+   * Counts the text positions that all matches have visited so far. A state is marked as visited with this number
+   * (`seenAt`). The number never repeats, so the marks need not be cleared between positions or matches.
+   */
   #position = 0;
 
   /** @throws Error if the pattern is invalid, too large, or has a feature that needs backtracking. */
@@ -32,7 +35,8 @@ export class Pattern {
     private readonly source: string,
     private readonly spend: Spend,
   ) {
-    // Other languages escape characters such as `-` and `_`, which only the older syntax allows.
+    // Use the Unicode flag only if the pattern is valid with it. Patterns from other languages may escape characters
+    // such as `-` and `_`, which JavaScript allows only without that flag.
     this.#flags = isValid(source, "u") ? "u" : "";
     const parser = new (loadRegexpp().RegExpParser)();
     const { alternatives } = parser.parsePattern(source, 0, source.length, { unicode: this.#flags === "u" });
@@ -44,7 +48,7 @@ export class Pattern {
     return this.#matches(this.#start, text, 0, !this.#isAnchored);
   }
 
-  /** Ajv tells patterns apart by this. */
+  /** Ajv caches compiled patterns under this text, so it must differ for different patterns. */
   toString(): string {
     return this.source;
   }
@@ -123,7 +127,10 @@ export class Pattern {
     };
   }
 
-  /** JavaScript's engine is safe for one character. */
+  /**
+   * Returns a test of whether a character is in the class `raw`, such as `[a-z]`. It uses JavaScript's own regular
+   * expressions, which is safe here, because matching a single character needs no backtracking.
+   */
   #classOf(raw: string): (code: number) => boolean {
     const known = this.#classes.get(raw);
     if (known !== undefined) return known;

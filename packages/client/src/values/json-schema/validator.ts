@@ -19,7 +19,10 @@ const EXHAUSTED = new RangeError("a check has used up its steps");
 class CompiledSchema {
   readonly #schema: object;
   readonly #isValid: ValidateFunction;
-  /** Finds all errors, which takes longer, and is compiled at the first invalid value. */
+  /**
+   * A second validation function, which finds all errors instead of stopping at the first. It is slower, and is
+   * compiled only when the first invalid value is seen.
+   */
   #explain: ValidateFunction | undefined;
   #stepsLeft = 0;
 
@@ -33,7 +36,10 @@ class CompiledSchema {
     return text;
   };
 
-  /** `isNew` also checks the values of its keywords, which takes much longer than compiling. */
+  /**
+   * `text` is the JSON Schema. With `isNew`, the schema itself is also checked against the JSON Schema specification,
+   * which takes much longer than compiling it.
+   */
   constructor(text: string, isNew: boolean) {
     this.#schema = enforceable(JSON.parse(text)) as object;
     this.#isValid = this.#compile({ validateSchema: isNew });
@@ -46,7 +52,8 @@ class CompiledSchema {
       try {
         return check();
       } catch (error) {
-        // A schema that refers to itself without reading a part of the value overflows the stack.
+        // A RangeError means that the check has used up its steps, or has overflowed the stack. The latter happens if a
+        // schema refers to itself without descending into the value.
         if (error instanceof RangeError) return undefined;
         throw error;
       }
@@ -55,7 +62,9 @@ class CompiledSchema {
     if (isValid !== false) return isValid === true ? [] : [TOO_COSTLY];
     const explain = (this.#explain ??= this.#compile({ allErrors: true }));
     const all = run(() => (explain(value) ? [] : violationsIn(explain.errors ?? [], this.#spell)));
-    // Without the complete list, nothing shows that an edit adds no violation. So these have no `kind`.
+    // If listing all errors takes too many steps, report those that the first check has found, but without a `kind`. An
+    // edit may keep a violation that the old value already had, which is recognized by its `kind`. With an incomplete
+    // list, there is no way to tell that the edit adds no new one.
     const first = (): Violation[] =>
       violationsIn(this.#isValid.errors?.slice(0, 100) ?? [], String).map(({ path, message }) => ({ path, message }));
     const violations = all ?? first();
@@ -86,7 +95,7 @@ class CompiledSchema {
       let test: ((text: string) => boolean) | undefined;
       ajv.addFormat(name, (text) => (test ??= formatTest(name, this.#spend))(text));
     }
-    // Ajv's own compares each element with each other one.
+    // Replace Ajv's own `uniqueItems`, which compares each element with every other one, and so takes quadratic time.
     ajv.removeKeyword("uniqueItems").addKeyword({
       keyword: "uniqueItems",
       type: "array",
@@ -100,7 +109,8 @@ class CompiledSchema {
       before: "$ref",
       trackErrors: true,
       code({ gen, data, schema, parentSchema, errsCount }) {
-        // After a `$ref` that fails, Ajv copies all errors so far.
+        // After a `$ref` that fails, Ajv copies the list of all errors so far. So a subschema with a `$ref` is also
+        // charged for the length of that list.
         const cost = parentSchema["$ref"] === undefined ? _`${schema}` : _`${schema} + ${errsCount} / 8`;
         gen.code(_`${gen.scopeValue("func", { ref: spendOn })}(${cost}, ${data})`);
       },
@@ -109,7 +119,10 @@ class CompiledSchema {
   }
 }
 
-/** What the keywords of one subschema may read of a value without descending into it. */
+/**
+ * Estimates the steps that one subschema's keywords may spend on a value without descending into it. They grow with the
+ * length of a string or an array, and with the number of an object's fields.
+ */
 function breadthOf(value: unknown): number {
   if (typeof value === "string") return value.length / 8;
   if (typeof value !== "object" || value === null) return 0;

@@ -1,10 +1,16 @@
-/** Turns the validator's errors into one violation for each field. None of their messages quotes the value. */
+/**
+ * Converts the errors of Ajv, the JSON Schema validator, into violations that each name a field. No message quotes the
+ * invalid value.
+ */
 import type { Violation } from "@kvorum/core/client";
 import type { ErrorObject } from "ajv";
 
 const SUMMARIES = new Set(["anyOf", "oneOf", "if", "propertyNames"]);
 
-/** `spell` gives a text that is the same for equal values. */
+/**
+ * Converts Ajv's errors into violations. An error that only summarizes others, such as that of `anyOf`, is left out if
+ * a more specific one exists at or below its path. `spell` must return the same text for equal values.
+ */
 export function violationsIn(errors: readonly ErrorObject[], spell: (value: unknown) => string): Violation[] {
   const telling = errors.filter(({ keyword, params }) => !SUMMARIES.has(keyword) && params["type"] !== "null");
   const explained = new Set(telling.flatMap(({ instancePath }) => pathsDownTo(instancePath)));

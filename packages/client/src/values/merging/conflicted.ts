@@ -34,7 +34,7 @@ export class Conflicted<T> {
   guessed: readonly OpenPath[] = [];
   /** Set by the resolver `fields()` when it fails: the paths that it could not merge. */
   unmerged: Unmerged | undefined;
-  /** The encoded result of the last merge of the stored bytes that left no conflict. */
+  /** The encoded result of the latest merge of the siblings' stored bytes, if that merge left no conflict. */
   merged: Pick<StoredSibling, "value" | "contentType"> | undefined;
   #isResolving = false;
   #pending: Promise<unknown> | undefined;
@@ -43,7 +43,10 @@ export class Conflicted<T> {
    * value, or throws the codec's error.
    */
   readonly #answers = new Map<string, () => T>();
-  /** A copy of the siblings as they were read. The program gets `trouble.siblings`, and may reorder or modify those. */
+  /**
+   * A copy of the siblings as they were read. The program gets `trouble.siblings`, and may reorder or modify that array
+   * and its entries.
+   */
   readonly #asRead: readonly Sibling<T>[];
 
   /** `stored` has the stored version of each of `trouble.siblings`, in the same order. */
@@ -60,8 +63,9 @@ export class Conflicted<T> {
   }
 
   /**
-   * Finds the read that all these siblings came from. Undefined if there is none, if the program has changed their
-   * timestamps, or if the read's codec is asynchronous and this call is not inside {@link run}.
+   * Finds the read that all these siblings came from. Undefined if there is no such read, or if the program has changed
+   * the siblings' timestamps. It is also undefined if the read's codec is asynchronous and this call is not inside
+   * {@link run}, since only that method can wait for the codec.
    */
   static of<T>(siblings: readonly Sibling<T>[]): Conflicted<T> | undefined {
     const read = reads.get(siblings[0]?.clock ?? siblings) as Conflicted<T> | undefined;
@@ -105,8 +109,9 @@ export class Conflicted<T> {
   }
 
   /**
-   * Calls the codec, and returns its result synchronously. If the codec returns a promise, this throws. {@link run}
-   * then waits for the promise and runs the resolver again, and this time the result is found under `input`.
+   * Makes a call of the codec, and returns its result synchronously. If the call returns a promise, this throws. {@link
+   * run} then waits for the promise and runs the resolver again, and this time the result is found in a cache, under
+   * the bytes `input`.
    */
   now(input: Uint8Array, call: () => T | Promise<T>): T {
     const name = (): string => base64url(input);
@@ -145,8 +150,8 @@ export class Conflicted<T> {
 }
 
 /**
- * The history that is passed to a resolver. Computing the common ancestor costs a merge, so that is done only if the
- * resolver reads `ancestor`.
+ * Builds a resolver's second argument. Computing the siblings' common ancestor costs a merge, so that is done only if
+ * the resolver reads `ancestor`.
  */
 export function historyOf<T>(siblings: readonly Sibling<T>[]): History<T> {
   let known: History<T> | undefined;

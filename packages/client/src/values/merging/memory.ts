@@ -1,11 +1,11 @@
 /**
- * A cache of what this process knows about causal contexts, such as the versions that a read returned, within one
- * budget of bytes. All clients share it, because a program may read through one and write through another. Contexts of
- * different clusters never collide: each cluster seals them with its own secret, and its ID is part of a register's
- * version.
+ * A cache of what this process knows about causal contexts, such as the versions that a read returned. Its size is
+ * limited in bytes. All clients share it, because a program may read through one and write through another. Contexts of
+ * different clusters never collide, because each cluster signs its contexts with its own secret. The version of a
+ * strongly consistent key, which serves as its context here, includes the cluster's ID.
  *
- * `update` does not depend on this cache, since a running call holds its own read. Data that must be kept for a fixed
- * number of keys, however large their values are, has its own limits elsewhere: a client's own writes, sessions,
+ * `update` does not depend on this cache, since a running call holds its own read. Data that must be remembered for a
+ * fixed number of keys, however large their values are, has its own limits elsewhere: a client's own writes, sessions,
  * and rounded numbers.
  */
 import { sharedLimits, type MergeRules } from "@kvorum/core/client";
@@ -23,29 +23,30 @@ export interface Basis {
 /** The kinds of information that can be remembered for a causal context. */
 export interface Facts {
   /**
-   * The key's versions. `isWider` is set if they come from the response to a write, and include versions of others that
-   * the context does not cover.
+   * The key's versions, as the response with this context returned them. `isWider` is set if that was the response to a
+   * write, and includes versions of other writers that the context does not cover.
    */
   readonly state: Basis & { readonly isWider?: boolean };
-  /** The value of the write that returned the context. */
+  /** The encoded value that was stored by the write which returned this context. */
   readonly written: Uint8Array;
-  /** The stored value, with what a schema has shown the program for it (buckets/sources.ts). */
+  /** Returns the stored value that was read with this context, and the schema's output for it (calls/sources.ts). */
   readonly source: () => Source;
   /**
-   * The result of an update that was never stored, because later updates shared its write. `seen` is that result, and
-   * `written` the value that was stored (documents/drafts.ts).
+   * For an update whose result was never stored, because it was combined with later updates into one write: `seen` is
+   * the result that the update returned, and `written` the value that was stored (kinds/documents/drafts.ts).
    */
   readonly draft: { readonly seen: Uint8Array; readonly written: Uint8Array; readonly rules: MergeRules };
 }
 
 type SizedFacts = { [F in keyof Facts]?: { readonly value: Facts[F]; readonly bytes: number } };
 
-/** The approximate memory overhead of one remembered entry, in addition to its bytes. */
+/** The approximate memory, in bytes, that one cache entry takes in addition to the size that its caller reports. */
 const FACT_BYTES = 512;
 
 /**
- * One part of the cache's budget, with two generations of entries. When the young generation has filled half of that
- * part, it becomes the old one, and the previous old one is dropped as a whole.
+ * One section of the cache, which may use the fraction `part` of the cache's bytes. It has two generations of entries.
+ * When the young generation has filled half of the section, it becomes the old one, and the previous old one is dropped
+ * as a whole.
  */
 class Share {
   young = new Map<string, SizedFacts>();
@@ -55,8 +56,8 @@ class Share {
   constructor(readonly part: number) {}
 
   /**
-   * Remembers `value` for a context, and counts `bytes` against the budget. If the value is a view of a larger buffer,
-   * the caller must copy it first.
+   * Remembers `value` as the information of the kind `fact` for a causal context, and counts `bytes` against this
+   * section's size. If the value is a view of a larger buffer, the caller must copy it first.
    */
   remember<F extends keyof Facts>(context: string, fact: F, value: Facts[F], bytes: number): void {
     if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes) {
@@ -72,8 +73,9 @@ class Share {
 }
 
 /**
- * The three parts of the cache, whose entries evict only each other. So no number of reads evicts a write. And neither
- * reads nor writes evict a `draft`, which could not be fetched from the cluster again.
+ * The three sections of the cache: for reads, for writes, and for the results of updates that were never stored
+ * (`draft`). An entry evicts only entries of its own section. So no number of reads evicts a write, and neither reads
+ * nor writes evict a `draft`, which could not be fetched from the cluster again.
  */
 export const ofReads = new Share(0.5);
 export const ofWrites = new Share(0.3);
@@ -89,8 +91,8 @@ export function forgetContext(context: string): void {
 }
 
 /**
- * Looks up what is remembered for a context. With `isFresh`, it ignores the old generation, so that a caller can tell
- * whether to remember an entry again before it is evicted.
+ * Looks up the information of the kind `fact` that is cached for a causal context. With `isFresh`, it ignores the
+ * cache's old generation, which is evicted next, so that a caller can tell whether it should cache the entry again.
  */
 export function recall<F extends keyof Facts>(
   context: string | null | undefined,

@@ -47,8 +47,8 @@ export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
   /** Merge rules that take precedence over those of the bucket. */
   readonly rules?: MergeRules | undefined;
   /**
-   * Whether the merge of the stored JSON can be used. It cannot if a codec stores the program's values in another
-   * shape. The decoded values are then merged instead.
+   * Is given the merge of the stored JSON, and returns whether it can be used. It cannot if a codec stores the
+   * program's values in another shape. The decoded values are then merged instead.
    */
   readonly fits?: (merge: Merge) => boolean;
 }

@@ -39,14 +39,16 @@ export function rememberState(context: string, after: ReadResult): void {
   const isCovered = ({ dot }: MergeVersion): boolean =>
     peekContext(MERGING.text, contextBytes(context))?.vector.covers(dot) === true;
   const isWider = context !== after.contextText && !after.versions.every(isCovered);
-  // The response to a late repeat of a write may lack the write's own versions, which the first response had.
+  // If a write is repeated late, its response may lack the write's own versions, which the first response had. So do
+  // not replace a remembered state with one that has versions which the context does not cover.
   if (isWider && recall(context, "state") !== undefined) return;
   ofWrites.remember(context, "state", { read: after.copy(), rules: undefined, isWider }, after.body.length);
 }
 
 /**
- * Remembers the value of a write, from which a later edit with the write's context starts. It is skipped if the value
- * is the only version in `after`, which is remembered already.
+ * Remembers the value of a write, because a later edit with the write's context starts from that value. `after` is the
+ * key's state from the write's response, which is remembered separately. If the value is the only version in that
+ * state, it is not remembered a second time.
  */
 export function rememberWritten(context: string, bytes: Uint8Array, after?: ReadResult): void {
   const only = after?.contextText === context && after.versions.length === 1 ? after.versions[0] : undefined;
@@ -87,8 +89,8 @@ export function recordOfCreation(
 }
 
 /**
- * The change record of a write that has exactly the context of `read`. Every attempt of the write must send this record,
- * or have the same idempotency key, `name`.
+ * Computes the change record of a write whose causal context is exactly that of `read`. `name` is the write's
+ * idempotency key. A retry must either send the same change record again, or compute it with the same `name`.
  */
 export function recordOf(
   { read, rules }: Basis,
@@ -100,7 +102,8 @@ export function recordOf(
   const { text, keyedHash, mergeText } = MERGING;
   const writeId = sha256(utf8(name), 8);
   const start = startIn(startOf(written.value)?.bytes, text);
-  // The client cannot know whether its write will be concurrent with another, and so keeps the ancestor in any case.
+  // The client cannot know whether its write will be concurrent with another. So it assumes that it will (`true`), and
+  // the change record includes the old values, which a merge needs as the common ancestor.
   const options = { text, keyedHash, mergeText, changes: changesOfWrite(changes, true), start, intent, writeId };
   return recordOfWrite(read.versions, written, joinedRules(merge, rules), options);
 }

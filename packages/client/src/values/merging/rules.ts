@@ -10,8 +10,8 @@ export const NO_RULES: MergeRules = {};
 export const resolverRules = new WeakMap<object, MergeRules | undefined>();
 
 /**
- * Caches the combined rules, by the resolver's rules. The core prepares each rules object only once, so the same pair
- * must give the same object again.
+ * Caches the combination of a resolver's merge rules with a bucket's, under the resolver's rules. The core caches its
+ * parsed form of rules by object identity, so the same pair of rules must give the same object again.
  */
 const joined = new WeakMap<MergeRules, { readonly bucket: MergeRules; readonly both: MergeRules }>();
 

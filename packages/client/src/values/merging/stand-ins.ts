@@ -18,14 +18,14 @@ import type { Sibling } from "../../base/results/sibling.js";
 
 export class StandIns {
   /**
-   * The original values of the leaves, that is, of all parts except lists and plain objects. In the JSON, each leaf is
-   * replaced by its canonical text, which is its key here.
+   * The original leaves of the siblings' values, that is, all parts except lists and plain objects. In the JSON that is
+   * merged, each leaf is replaced by its canonical text, which is its key in this map.
    */
   readonly #parts = new Map<string, unknown>();
 
   /**
-   * Builds the JSON version that stands in for a sibling. `stored` is the version that the sibling was decoded from, if
-   * it came from a read.
+   * Builds a version with a JSON value that the merge uses in place of a sibling whose value is not stored as JSON.
+   * `place` is the sibling's index. `stored` is the version that the sibling was decoded from, if it came from a read.
    */
   versionOf(sibling: Sibling<unknown>, place: number, stored: MergeVersion | undefined): MergeVersion {
     const { dot, clock, stamp, origin = sibling.origin } = stored ?? madeUp(sibling, place);

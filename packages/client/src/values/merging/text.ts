@@ -102,8 +102,8 @@ function common(base: readonly unknown[], lines: readonly unknown[]): Pair[] {
 }
 
 /**
- * Like {@link common}, but only for lines that occur exactly once in each text. All other lines are replaced by numbers
- * that match nothing.
+ * The longest common subsequence of the lines that occur exactly once in each text, as pairs of indexes. All other
+ * lines are replaced by numbers that match nothing.
  */
 function anchorsOf(base: readonly string[], lines: readonly string[]): Pair[] {
   const single = (all: readonly string[], other: number): (string | number)[] => {

@@ -23,10 +23,13 @@ export const counter = {
   },
 
   /**
-   * Returns the counter with `by` added (negative: subtracted). Use it in `update`: `stock.update("pen", (c) =>
-   * counter.add(c, -1))`. `who` is the name to count under, by default this process, whose updates of one key run one
-   * after the other. Pass a name only if no other process uses it. The read before the write must contain the latest
-   * count under this name; with sloppy quorums it may miss it during a network partition, so use a session there.
+   * Returns the counter with `by` added, which may be negative. Use it in `update`: `stock.update("pen", (c) =>
+   * counter.add(c, -1))`.
+   *
+   * `who` is the name of the entry to count in. The default is a random name for this process, whose updates of one key
+   * run one after the other. Pass a name only if no other process uses it. Increments are lost if the update's read
+   * lacks the latest count under this name. With sloppy quorums that can happen during a network partition, so use a
+   * session there.
    */
   add(to: Counter | undefined, by: number, who: string = processName().slice(0, 13)): Counter {
     if (!Number.isSafeInteger(by)) throw new RangeError(`a counter counts whole numbers, not ${by}`);

@@ -19,8 +19,10 @@ export type FieldRules<T> = {
 
 export interface FieldsOptions<T> {
   /**
-   * Rules for fields that several siblings changed, or may have changed, used instead of `otherwise`. If all rules are
-   * commutative, associative and idempotent (`Math.max`, a union), so is the whole merge.
+   * For each top-level field, a function that merges two of its values. It is used instead of `otherwise` if several
+   * siblings have changed the field, or may have. Each function should be commutative, associative and idempotent, like
+   * `Math.max` or a union. Even then, the merge as a whole need not be associative if a field without a function takes
+   * the newest value: the result can depend on which siblings were merged first (I76).
    */
   readonly rules?: FieldRules<T>;
   /**
@@ -73,8 +75,9 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
     const opens = [...answered.values()];
     if (merge.read !== undefined) merge.read.guessed = opens.filter(({ kind }) => kind === "unknown");
     const merged = fieldsOf(merge.value());
-    // A field's rule should also apply if several siblings have changed a text or a list without IDs in it, which the
-    // merge above combines item by item. To find those fields, merge again with such values compared as wholes.
+    // The program's function for a field should also be called if several siblings have changed a text, or a list
+    // without IDs, in that field. The merge above combines such changes line by line or element by element, and reports
+    // no conflict. To find those fields, merge again with texts and lists compared as whole values.
     const sequences = ruled.size === 0 ? [] : mergeSiblings(siblings, { fits, as: withoutAnnex }).open;
     for (const [field, rule] of ruled) {
       const within = [...opens, ...sequences].filter((open) => fieldOf(open) === field);
@@ -82,8 +85,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
         const fields = fieldsOf(value);
         return fields.has(field) ? [fields.get(field)] : [];
       });
-      // Skip the rule if the field has no conflict and the merge has taken it from one sibling, because then no other
-      // sibling has changed it.
+      // Skip the program's function if the field has no conflict and the merge has taken its value from one sibling,
+      // because then no other sibling has changed the field.
       const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
       if (values.length === 0 || (within.length === 0 && isTaken)) continue;
       merged.set(
@@ -91,8 +94,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
         values.reduce((mine, theirs) => (same(mine, theirs) ? theirs : rule(mine, theirs))),
       );
     }
-    // Sorted, so that all clients produce the same bytes. `fromEntries` defines fields instead of assigning them, so
-    // that `__proto__` stays a normal field.
+    // Sort the fields, so that all clients produce the same bytes. `fromEntries` defines fields instead of assigning
+    // them, so that `__proto__` stays a normal field.
     return Object.fromEntries([...merged].toSorted(([a], [b]) => (a < b ? -1 : 1))) as T;
   }
 }
@@ -102,8 +105,8 @@ function fieldOf({ steps: [field] }: OpenPath): string {
 }
 
 /**
- * Whether the only conflict in a top-level field is that some siblings lack it. The others agree on its value, and it
- * is not known whether the field was added or removed.
+ * Whether a conflict is about a top-level field, and consists only in some siblings lacking that field. The other
+ * siblings agree on its value, and it is not known whether the field was added or removed.
  */
 function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
   return kind === "unknown" && steps.length === 1 && candidates.filter(({ value }) => value !== undefined).length === 1;
@@ -111,16 +114,17 @@ function isOnlyMissing({ kind, steps, candidates }: OpenPath): boolean {
 
 /**
  * Chooses the newest of the conflicting values at a path. A value wins over a removal, even a newer one. The exception
- * is a nested path of which it is not known who changed it: there the newest sibling wins even if it has nothing, so
- * that the whole field comes from one sibling.
+ * is a path inside a field, if it is not known which sibling changed that path. There the newest sibling wins even if
+ * it lacks the path, so that the whole field comes from one sibling.
  */
 function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
   return candidates.findLast(({ value }) => value !== undefined || (kind === "unknown" && steps.length > 1));
 }
 
 /**
- * Returns the siblings whose values a field's rule must merge, the oldest first. If the conflict is about the whole
- * field, those are the siblings that have its conflicting values. Otherwise they are all siblings.
+ * Returns the siblings whose values the program's function for a field must merge, the oldest first. `open` is the
+ * first conflict in that field. If it is about the whole field, the result is the siblings that have its conflicting
+ * values. Otherwise it is all siblings.
  */
 function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
   const places =

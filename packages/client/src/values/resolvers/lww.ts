@@ -17,22 +17,24 @@ export const lastWriteWins: AnyResolver = (siblings) => {
 };
 
 /**
- * Returns the index of the newest version, by the same order that the cluster uses. In that order, a touch counts as
- * old as the value that it has rewritten.
+ * Returns the index of the newest version, by the same order that the cluster uses. In that order, a write that has
+ * changed only the expiry (a touch) counts as being as old as the write that set the value.
  */
 export function placeOfNewest(versions: readonly StoredSibling[]): number {
   return versions.indexOf(versions.reduce((best, version) => (compareAge(best, version) < 0 ? version : best)));
 }
 
 /**
- * Checks once for each bucket that is read with {@link lastWriteWins} whether the cluster keeps siblings there. If so,
- * they accumulate and are sent with every read, although only one of them counts.
+ * Warns a program that reads a bucket with the resolver {@link lastWriteWins} although the cluster keeps siblings for
+ * that bucket. The siblings then accumulate and are sent with every read, although only the newest is used. Each bucket
+ * is checked once.
  */
 export class LwwAdvice {
   readonly #asked = new Set<string>();
 
   /**
-   * `transport` should be one below the tracing layer, so that the program does not see a request that it has not made.
+   * `transport` is used to request a bucket's settings. It should not publish traces, so that the program does not see
+   * a trace of a request that it has not made.
    */
   constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
 
@@ -61,7 +63,8 @@ function textFor(bucket: string): string {
 }
 
 /**
- * Like {@link lastWriteWins}, except that a key has no value if a delete was concurrent with an update of it.
- * `Versions.resolvedOf` recognizes this resolver, because resolvers are not given the deletes.
+ * Like {@link lastWriteWins}, except that a key has no value if a delete was concurrent with a write of it. A resolver
+ * is not given the deletes, so this function cannot do that itself: `Versions.resolvedOf` recognizes it by identity,
+ * and checks for them.
  */
 export const deleteWins: typeof lastWriteWins = (...given) => lastWriteWins(...given);

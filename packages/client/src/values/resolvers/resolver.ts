@@ -13,8 +13,8 @@ import type { Sibling } from "../../base/results/read-result.js";
 export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<T>[]) => T;
 
 /**
- * The second argument of a resolver: `(siblings, { ancestor }) => …`. The client always passes it. {@link Resolver} has it as a rest parameter, so
- * that a test may call a resolver with siblings alone.
+ * The second argument of a resolver: `(siblings, { ancestor }) => …`. The client always passes it. The type {@link
+ * Resolver} declares it as a rest parameter, so that a test may call a resolver with the siblings alone.
  */
 export interface History<T> {
   /**

@@ -39,8 +39,8 @@ export const resolvers = {
   },
 
   /**
-   * The greatest value, or the value for which `select` returns the greatest result. If two different values are
-   * equally great, the one whose JSON sorts last.
+   * Keeps the greatest value, or the value for which `select` returns the greatest result. If two different values are
+   * equally great, it keeps the one whose JSON sorts last.
    */
   max<T>(select: (value: T) => Ordered = (value) => value as Ordered): Resolver<T> {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => (isHigher(select, b, a) ? b : a));
@@ -57,8 +57,9 @@ export const resolvers = {
   /**
    * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: see {@link FieldsOptions}.
    *
-   * If it is not known who changed a field, it has to guess. It keeps a field that only some siblings have, and treats
-   * different values as a conflict. It then warns, and lists those paths in the result's `guessed`.
+   * If it is not known which writer changed a field, the resolver has to guess. It keeps a field that only some
+   * siblings have, and treats different values as a conflict. The client then warns, and lists those paths in `guessed`
+   * of the read's result.
    */
   fields<T extends object>(options: FieldsOptions<T> = {}): Resolver<T> {
     return fieldsResolver(options);
@@ -74,8 +75,8 @@ export const resolvers = {
   },
 
   /**
-   * Your own function, which gets each sibling's value, dot, clock, timestamp and origin, and as its second argument the
-   * `{ ancestor }`. Passing the function itself does the same.
+   * Resolves siblings with your own function. It gets each sibling's value, dot, clock, timestamp and origin, and `{
+   * ancestor }` as its second argument. Passing the function directly as the option `resolve` does the same.
    */
   custom<T>(resolve: Resolver<T>): Resolver<T> {
     const custom: Resolver<T> = (siblings, history = historyOf(siblings)) => resolve(siblings, history);

@@ -2,10 +2,10 @@
 import { canonical, compareText } from "./canonical.js";
 
 /**
- * Returns every element of both lists once, in an order that does not depend on which list comes first. `by` decides
- * whether two elements are the same (by default, equal JSON); if two of these differ, the one with the greater JSON is
- * kept. An element that one side removed and the other kept is in the result, because a union cannot distinguish this
- * from an element that was never there.
+ * Returns every element of both lists once, in an order that does not depend on which list comes first. Two elements
+ * are the same if `by` returns equal JSON for them; by default, the elements themselves are compared. If two such
+ * elements differ, the result has the one whose JSON sorts last. An element that was removed from only one list is in
+ * the result, because a union cannot distinguish this from an element that was added to the other.
  */
 export function union<E>(a: readonly E[], b: readonly E[], by: (element: E) => unknown = (element) => element): E[] {
   const found = new Map<string, { readonly text: string; readonly element: E }>();

@@ -1,6 +1,6 @@
 /**
- * Finds the fields that a schema shows although they are not stored, and tells defaults, which a write may store, from
- * computed fields (I1191).
+ * Finds the fields that are in a schema's output although they are not in the stored value. It distinguishes default
+ * values, which a write may store, from fields that the schema computes, which it must not (I1191).
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { placesBeforeEdit } from "./elements.js";
@@ -22,8 +22,8 @@ import {
 
 export interface Default {
   /**
-   * The path in the stored value. It can differ from `shownAt`, the path in the schema's output, because a schema may
-   * sort a list.
+   * The default's path in the stored value. It can differ from `shownAt`, its path in the schema's output, because a
+   * schema may sort a list.
    */
   readonly at: Path;
   readonly shownAt: Path;
@@ -56,7 +56,7 @@ function isData(value: unknown): boolean {
   return !(value instanceof Frozen) && (!isObject(value) || Object.values(value).every(isData));
 }
 
-/** Whether one of `pointers` refers to the path `at` of `stored`, or to something inside it. */
+/** Whether one of `pointers` refers to the path `at` of `stored`, or to something inside the value at that path. */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {
     const step = at[depth];
@@ -88,9 +88,9 @@ function hasId(element: unknown, name: string): boolean {
 /**
  * Selects those `defaults` of `stored` that are still present in `result`, which is an edit of `stored`.
  *
- * For a list element that the edit has removed, a default is selected if any remaining element keeps the same one.
- * Concurrent writers store that element with the default, so without it the merge would not recognize which element was
- * removed.
+ * The default of a list element that the edit has removed is selected too, if a remaining element keeps its default for
+ * the same field. The reason is that a concurrent writer stores the removed element with that default. If this writer's
+ * record of the element lacked the default, the merge would not recognize which element was removed.
  */
 export function keptIn(result: unknown, stored: unknown, defaults: readonly Default[]): Default[] {
   const known = new Map<unknown, Map<number | undefined, unknown>>();
@@ -112,9 +112,10 @@ export function keptIn(result: unknown, stored: unknown, defaults: readonly Defa
 }
 
 /**
- * Selects the fields that are real defaults, and so may be stored. A schema cannot be asked for its defaults, so each
- * field is tested twice. If its value is stored, a read must show the same value, which rules out a field with a
- * transform. If another value is stored, the read must change, which rules out a field that the schema computes.
+ * Selects those of `defaults` that are real default values, and so may be stored. A schema cannot be asked for its
+ * defaults, so each field is tested by running the schema (`show`) twice. With the field's value added to `stored`, the
+ * output must have that same value, which rules out a field with a transform. With another value added, the output must
+ * differ, which rules out a field that the schema computes.
  */
 export function* storable(show: Show, stored: unknown, defaults: readonly Default[]): Steps<Default[]> {
   let found: Default[] = [];

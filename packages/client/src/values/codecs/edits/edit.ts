@@ -11,12 +11,16 @@ import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, valueAt 
 type Changes = Rebuilt["changes"];
 type Edited = Checked & { readonly changes: Changes };
 
-/** The most fields that `consumedFields` tests, since each test costs a run of the schema. */
+/**
+ * The most stored fields that `consumedFields` tests for whether the schema reads them. Each test costs a run of the
+ * schema.
+ */
 const PROBES_MAX = 64;
 
 /**
- * Finds the input for the schema that applies the program's changes, from `basis` to `next`, to the stored value.
- * @throws if the schema rejects the changes, or if a later read would not show them.
+ * Applies the program's changes to the stored value, and returns the result as an input for the schema. The changes are
+ * the differences between what the program has read (`basis`) and the value that it writes (`next`).
+ * @throws if the schema rejects the changes, or if a later read would not return them.
  */
 export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> {
   const resultOf = ({ value: input, hidden, changes }: Rebuilt, output: unknown): Edited => ({
@@ -30,8 +34,9 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   const output = yield* tried(() => form.check(plain.value));
   if (output !== undefined && lost(plain.changes, next, output).length === 0) return resultOf(plain, output);
 
-  // A change may also be missing because the schema undoes it, as `trim` undoes an added space. That is no wrong guess,
-  // and is recognized by running the schema on the program's own value, where the change vanishes too.
+  // The schema's output may also lack one of the program's changes because the schema undoes it, as `trim` undoes an
+  // added space. The rebuilt input is then correct all the same. To recognize this case, run the schema on the
+  // program's own value too, and ignore the changes that vanish there as well.
   const alone = yield* tried(() => form.check(next));
   const lostIn = (read: unknown): Changes => lost(lost(plain.changes, next, read), alone ?? next, read);
   const missing = output === undefined ? plain.changes : lostIn(output);
@@ -54,7 +59,9 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   );
 }
 
-/** Those of `changes` that the schema's output `read` does not show, although the value `wanted` has them. */
+/**
+ * Returns those of the program's `changes` that are in the value `wanted`, but missing from the schema's output `read`.
+ */
 function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
   return changes.filter(({ path, old }) => {
     const now = valueAt(read, path);
@@ -65,8 +72,9 @@ function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
 }
 
 /**
- * The further guesses for a schema that changes the shape of a value. They go from the one that keeps most of the
- * stored value to the one that keeps none of it.
+ * Yields further guesses at how to store an edit, for a schema that changes the shape of a value, such as by renaming a
+ * field. `consumed` are the stored fields that the schema reads but does not output, and `missing` the changes that the
+ * first guess has lost. The guesses go from the one that keeps most of the stored value to the one that keeps none.
  */
 function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator<Reshaping> {
   if (consumed.size > 0) yield* [{ consumed, rename: 0 }, { consumed, rename: 1 }, { consumed }];
@@ -85,7 +93,8 @@ function* consumedFields(form: Form, { roots: [root] }: Basis, { hidden }: Rebui
   for (const name of names.slice(0, PROBES_MAX)) {
     const read = yield* tried(() => form.check(without(name, root?.stored, root?.shown)));
     if (same(read, root?.shown)) continue;
-    // Random defaults differ on every run, so compare only the parts on which two runs on the unchanged value agree.
+    // The outputs may differ only because the schema generates random defaults. So run it once more on the unchanged
+    // stored value, and compare only the parts that are equal in both of its runs on that value.
     if (!keepsRest(root?.shown, yield* tried(() => form.check(root?.stored)), read)) consumed.add(name);
   }
   return consumed;

@@ -7,8 +7,9 @@ export type Places = (number | undefined)[];
 
 const IDENTITIES = ["id", "_id", "uuid", "sku", "key"];
 /**
- * A field value that more than this many elements have is ignored when matching. It says little about which element is
- * which, and comparing all of them would take quadratic time.
+ * When edited list elements are matched to earlier ones by equal fields, a field value is ignored if more than this
+ * many earlier elements have it. Such a value says little about which element is which, and comparing all those
+ * elements would take quadratic time.
  */
 const SHARERS_MAX = 16;
 
@@ -40,8 +41,9 @@ export function placesInInput(input: List, output: List): Places {
 }
 
 /**
- * For each element of the edited list `news`, finds its index in `olds`. It fills in and returns `places`, which may
- * already have some indexes, and -1 for an element that is known to come from elsewhere.
+ * For each element of the edited list `news`, finds its index in the earlier list `olds`. The result is `places`, with
+ * its undefined entries filled in where a match is found. The caller may have set some entries already: to an index, or
+ * to -1 for an element that is known not to come from `olds`.
  */
 export function placesBeforeEdit(olds: List, news: List, places: Places): Places {
   if (!places.includes(undefined)) return places;
@@ -112,8 +114,8 @@ class ListEdit {
   }
 
   /**
-   * Matches the remaining elements by position: one that follows the same neighbor as an old element is taken to be an
-   * edit of that element.
+   * Matches the elements that are still unmatched by their position. A new element that follows the same neighbor as an
+   * unmatched old element is taken to be an edit of that old element.
    */
   pairInGaps(): void {
     const { places } = this;
@@ -124,8 +126,9 @@ class ListEdit {
       const first = places[at - 1] === -1 ? Infinity : (places[at - 1] ?? -1) + 1;
       for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
       while (at < places.length && places[at] === undefined) news.push(at++);
-      // If the gap has as many elements as before, an equal boolean or number is too little evidence that an element
-      // has moved. An equal string is enough.
+      // `olds` and `news` are the unmatched elements after the same neighbor. If there are equally many, they were
+      // probably edited in place, so require more similarity before treating one as moved: an equal string is enough,
+      // but an equal boolean or number alone is usually not.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
       const left = olds.filter((old) => !this.#taken.has(old));
       const open = news.filter((each) => places[each] === undefined);

@@ -12,8 +12,8 @@ import { withOriginOf } from "./origins.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, same } from "./trees.js";
 
 /**
- * Returns `latest` with the user's `input` at each path where `latest` still equals `output`, which is what the schema
- * made of that input.
+ * Returns the document's `latest` value, with the user's `input` put back at each path where `latest` still equals
+ * `output`. `output` is what the schema made of that input, for example by trimming a space.
  */
 export function withInput(input: unknown, output: unknown, latest: unknown): unknown {
   if (input === undefined || same(input, output)) return latest;
@@ -29,8 +29,8 @@ export function withInput(input: unknown, output: unknown, latest: unknown): unk
 }
 
 /**
- * Puts back what the schema has trimmed from the start or the end of a text, unless other users have changed that first
- * or last line.
+ * Returns the text `latest` with the characters put back that the schema has trimmed from the start or the end of the
+ * user's `input` to give `output`. They are not put back where other users have since changed that first or last line.
  */
 function textWithInput(input: string, output: string, latest: string): string {
   const start = input.indexOf(output);

@@ -7,11 +7,13 @@ import { placesInInput } from "./elements.js";
 import { tried, waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, isList, isObject, member, namesIn, printOf, same } from "./trees.js";
 
-/** A schema together with its encoding. Each function throws if it rejects the value. */
+/** A schema's validation (`check`) together with the codec's encoding. Each function throws if it rejects the value. */
 export interface Form {
   readonly check: (input: unknown) => unknown;
   readonly encode: (stored: unknown) => Uint8Array;
-  /** Returns what a later read would return if `stored` were stored. */
+  /**
+   * Returns what a later read would return if the value `stored` were written: it encodes, decodes and validates it.
+   */
   readonly reread: (stored: unknown) => unknown;
 }
 
@@ -22,19 +24,21 @@ export interface Checked {
   readonly input: unknown;
   readonly output: unknown;
   /**
-   * For each object in `input`, the fields that must be kept although the schema drops them, with their stored values.
+   * For each object in `input`, the fields that the write must keep although the schema drops them from its output.
+   * Each field name maps to the field's values in the stored versions.
    */
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
 
-/** Stands for the result of a trial read that the schema has rejected. */
+/** A marker that takes the place of a trial read's result if the schema has rejected the value that was tried. */
 const REFUSED = Symbol("refused");
 const ROUNDS = 3;
 
 /**
- * Returns the value to store. It tries mixtures of the schema's output and input until one reads back as the output,
- * and otherwise stores the input.
- * @throws if a read would reject even that.
+ * Returns the value to store for a write through a schema. It prefers the schema's output, but a later read runs the
+ * schema again, and could convert that output a second time. So it tries mixtures of output and input until one reads
+ * back as the output, and otherwise stores the input.
+ * @throws if a read would reject even the input.
  */
 export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
   const { next, input, output } = checked;
@@ -52,14 +56,18 @@ export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
   return input;
 }
 
-/** Whether a value consists only of primitives, arrays and plain objects, which every format returns unchanged. */
+/**
+ * Whether a value consists only of primitives, arrays and plain objects, which both JSON and MessagePack return
+ * unchanged.
+ */
 function isPlain(value: unknown): boolean {
   return !isObject(value) || ((isList(value) || value.constructor === Object) && Object.values(value).every(isPlain));
 }
 
 /**
- * Builds the next value to try. Each part is the schema's output if all earlier tries (`reads`) read back correctly
- * there, and otherwise the input.
+ * Builds the next value that `normalForm` tries to store. `reads` are what its earlier tries read back as. At each
+ * path, the result has the schema's output if all those tries read back correctly there, and otherwise the schema's
+ * input.
  */
 function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown[]): unknown {
   if (same(next, output) || (input === undefined && next !== undefined)) return input;
@@ -73,8 +81,9 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
       const stored = hidden?.get(input)?.get(name);
       const set = member(next, name);
       if (stored === undefined || set === undefined || member(output, name) !== undefined) return below(name, name);
-      // The program has set a field that the schema hides. It may choose one of the values that the siblings have, but
-      // no new one: a schema that strips unknown fields from a request's body must keep that request from setting them.
+      // The program has set a field that the schema drops from its output. The program may choose among the values that
+      // the stored siblings have for it, but may not set a new one. Otherwise a request's body could set fields that
+      // the schema is meant to strip from it.
       return stored.find((each) => printOf(each) === printOf(set)) ?? stored[0];
     });
   }

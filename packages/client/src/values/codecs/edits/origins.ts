@@ -10,7 +10,7 @@ import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./tree
 export interface Decoding {
   readonly schema: object;
   readonly bytes: Uint8Array;
-  /** A copy of the decoded value, which the program cannot modify. */
+  /** A copy of the decoded value as it was returned. The program never gets this copy, and so cannot modify it. */
   shown: unknown;
 }
 
@@ -36,7 +36,8 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
     const origin = { reading, parent, step };
     origins.set(part, origin);
     if (isList(part)) return part.map((each, at) => noted(each, origin, at));
-    // A date is copied as a date, and not as text, because an edit may have to store it as a default.
+    // Copy a date as a `Date`, and not as the text that other special objects become below, because it may be a default
+    // value that a later write has to store.
     if (part instanceof Date) return new Date(part);
     if (!hasFields(part)) return new Frozen(printOf(part));
     const copy = { ...part };
@@ -47,8 +48,9 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
 }
 
 /**
- * Makes a deep copy of a value whose objects keep their origins. A write needs one if it must wait before it encodes,
- * because the program may modify its value meanwhile.
+ * Makes a deep copy of a value. Each copied object keeps its origin, that is, the read and the path that it was decoded
+ * from. A write needs such a copy if it must wait before it encodes, because the program may modify its value
+ * meanwhile.
  */
 export function copyWithOrigins<T>(value: T): T {
   let copy: object;
@@ -60,7 +62,7 @@ export function copyWithOrigins<T>(value: T): T {
   return withOriginOf(value, copy) as T;
 }
 
-/** Gives `copy` the same origin as `value`, and returns it. */
+/** Notes that `copy` came from the same read and path as `value`, if those are known, and returns `copy`. */
 export function withOriginOf<T extends object>(value: unknown, copy: T): T {
   const origin = originOf(value);
   if (origin !== undefined) origins.set(copy, origin);

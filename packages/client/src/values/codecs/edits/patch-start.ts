@@ -38,13 +38,21 @@ export interface ParsedPatch {
 
 export interface Patchable {
   readonly bytes: Uint8Array;
-  /** The patch, with the necessary defaults added to the values that it assigns. */
+  /**
+   * The encoded patch. Where it assigns an object, the schema's defaults that must be stored are added to that object.
+   */
   readonly patch: Uint8Array;
-  /** Throws if a read of the `patched` value, whose result is `shown`, would not show the patch's changes. */
+  /**
+   * Throws if a read of the `patched` value would not return the patch's changes. `shown` is the schema's output for
+   * that value.
+   */
   check(patched: Uint8Array, shown: unknown): void | Promise<void>;
 }
 
-/** The most paths that are tested for a default one by one, since each test costs a run of the schema. */
+/**
+ * If a patch changes several missing paths, the most that are tested one by one for whether the schema has a default
+ * for them. Each test costs a run of the schema.
+ */
 const PROBES_MAX = 64;
 
 /** For an error message: the source text of a patch that stores `null` at this path. */
@@ -70,8 +78,9 @@ export class PatchStart {
 
   *prepared(pointers: Source["pointers"]): Steps<Patchable> {
     const { starts, old, patch } = this;
-    // A list that the patch assigns contains the defaults that the program has read. Add them to the start too, so that
-    // they do not count as changes.
+    // A list that the patch assigns contains the schema's defaults, because the program has read them with the old
+    // list. Add them also to the old value that the patch is applied to (`#start`), so that they do not count as
+    // changes by this writer.
     const lists = patch.assigned.filter(([, inPatch]) => isList(valueAt(this.#body, inPatch)));
     const more = [...this.#changed, ...lists.map(([names]) => [...names, ...ALL_BELOW])];
     this.#start = yield* starts.completed(old.part, pointers, { more });
@@ -92,8 +101,9 @@ export class PatchStart {
   }
 
   /**
-   * Whether the patch's result may lack defaults that the start does not have. Most patches change only existing
-   * numbers and strings, and so need no further run of the schema.
+   * Whether the patch may create objects or fields, or remove fields, so that its result may need more of the schema's
+   * defaults than were added to the old value (`#start`). Most patches change only existing numbers and strings, and so
+   * need no further run of the schema.
    */
   #createsParts(): boolean {
     const { assigned, nulls } = this.patch;
@@ -103,8 +113,9 @@ export class PatchStart {
   }
 
   /**
-   * Adds the defaults of missing values at this depth that the patch increments, adds to, or sets something inside of.
-   * A schema reveals defaults only for a valid document, so it is run on the patch's result with those values removed.
+   * Adds the schema's defaults for the missing values that the patch increments, adds to, or sets something inside of.
+   * It handles the paths that have `depth` segments. A schema reveals defaults only for a valid document, so it is run
+   * on the patch's result with those values removed.
    */
   *#fillChanged(depth: number): Steps<void> {
     const { assigned, counted } = this.patch;
@@ -119,8 +130,8 @@ export class PatchStart {
       return (inPatch === undefined ? valueAt(this.#start, at) : valueAt(this.#body, inPatch)) === undefined;
     });
     if (result === undefined || missing.length === 0 || (yield* this.#fillFrom(result, missing))) return;
-    // The schema has rejected the result, so one of the missing values is required and has no default. Try each on its
-    // own.
+    // The schema has rejected the result without all the missing values, so at least one of them is required and has no
+    // default. Try each missing value on its own, to find the defaults of the others.
     for (const at of missing.length > 1 ? missing.slice(0, PROBES_MAX) : [])
       yield* this.#fillFrom(this.#result(), [at]);
   }
@@ -151,8 +162,8 @@ export class PatchStart {
     const ofBody: [Path, unknown][] = [];
     const ofStart: [Path, unknown][] = [];
     for (const { at, value } of defaults) {
-      // Skip the elements of a set. They are identified by their content, so an added field would turn them into
-      // different elements.
+      // Skip defaults inside the elements of a list that the patch adds to or removes from, as a set. Such elements are
+      // identified by their content, so an added field would turn them into different elements.
       if (sets.some((set) => isInside(at, set))) continue;
       const inPatch = this.#inPatch(result, at);
       if (inPatch === undefined) ofStart.push([at, value]);
@@ -174,7 +185,10 @@ export class PatchStart {
     return undefined;
   }
 
-  /** Applies the patch to the start, both with the defaults that were added so far. */
+  /**
+   * Applies the patch to the old value (`#start`), both with the defaults that were added to them so far. Undefined if
+   * the patch does not fit that value.
+   */
   #result(): unknown {
     const bytes = this.patch.apply(this.#encoded(this.#body), this.#encoded(this.#start));
     return bytes && this.starts.exact.decode(bytes);

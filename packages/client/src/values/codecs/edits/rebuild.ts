@@ -17,7 +17,10 @@ export class Part {
     readonly shown: unknown,
   ) {}
 
-  /** For each element of the shown list, its index in the stored list. They differ if the schema sorts or filters. */
+  /**
+   * If this part is a list: for each element of the schema's output, its index in the stored list. The indexes differ
+   * if the schema sorts or filters.
+   */
   get places(): Places {
     const { stored, shown } = this;
     return (this.#places ??= isList(stored) && isList(shown) ? placesInInput(stored, shown) : []);
@@ -41,17 +44,18 @@ export class Part {
 /** The stored values that an edit starts from. */
 export interface Basis {
   /**
-   * The first root is the value that is edited. The others are siblings, from which a resolver may have taken parts.
+   * The stored values, each with the schema's output for it. The first is the value that is edited. The others are
+   * siblings, from which a resolver may have taken parts.
    */
   readonly roots: readonly Part[];
   /**
-   * True if the first root is just one of the siblings, and not their merge. The fields that the schema hides in the
-   * other roots are then kept too.
+   * True if the first of `roots` is just one of the key's siblings, and not their merge. The write then also keeps the
+   * fields of the other siblings that the schema drops from its output.
    */
   readonly isUnmerged: boolean;
   /**
-   * The root that a decoding was made from. Undefined if it decoded some other value, whose hidden fields must not be
-   * copied into this one.
+   * Returns the one of `roots` whose bytes were decoded in `reading`. Undefined if `reading` decoded some other value.
+   * The fields that the schema has dropped from such a value must not be copied into the edited one.
    */
   rootOf(reading: Decoding): Part | undefined;
 }
@@ -61,8 +65,9 @@ export interface Reshaping {
   /** Stored fields that the schema reads but does not show, such as the old name of a renamed field. */
   readonly consumed?: ReadonlySet<string>;
   /**
-   * Which `consumed` field a change is written to: 0 for the best match, and 1 for the second best. If this is not set,
-   * changed objects lose their `consumed` fields, and are stored with the shown ones.
+   * If the program has changed a field that the schema has probably renamed, selects the stored field among `consumed`
+   * that gets the new value: 0 for the best match, and 1 for the second best. If this is not set, changed objects lose
+   * their `consumed` fields, and are stored with the fields of the schema's output.
    */
   readonly rename?: number;
   /**
@@ -77,10 +82,13 @@ export interface Reshaping {
  */
 export class Rebuilt {
   readonly value: unknown;
-  /** Each scalar or list that the program has changed, with its path in the program's value and what it was before. */
+  /**
+   * Each scalar or list that the program has changed, with its path in the program's value, and the old value there.
+   */
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
   /**
-   * For each changed object in `value`, the fields that the schema hides, each with its values in the stored versions.
+   * For each changed object in `value`, the stored fields that the schema drops from its output. Each field name maps
+   * to the field's values in the stored versions.
    */
   readonly hidden = new Map<unknown, ReadonlyMap<string, unknown[]>>();
   #identified: Map<string, Part | undefined> | undefined;

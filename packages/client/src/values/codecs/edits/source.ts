@@ -16,13 +16,13 @@ export interface Source {
    */
   readonly bytes: Uint8Array | undefined;
   /**
-   * The object that `decode` returned for `bytes`, even if the program has modified it since. Decoding again would
-   * generate other random defaults.
+   * The object that the codec's `decode` returned for `bytes`, even if the program has modified it since. It is needed
+   * because a schema with random defaults would give another object if the bytes were decoded again.
    */
   readonly value?: unknown;
   /**
-   * Earlier decodings of the same bytes, in which the schema generated other random defaults. The program may have
-   * edited any of them.
+   * Earlier results of decoding `bytes`, in which the schema generated other random defaults than in `value`. The
+   * program may have edited any of them.
    */
   readonly earlier?: readonly Decoding[] | undefined;
   /** The stored siblings from which a resolver or a user may have taken parts, newest first. */
@@ -37,14 +37,14 @@ export interface Source {
 }
 
 /**
- * The most earlier decodings that are kept for one stored value. If a program edits a still older one, its random
- * defaults are stored as if the user had entered them.
+ * The most earlier results of decoding one stored value that are remembered. They differ if the schema has random
+ * defaults. If a program edits a still older result, its random defaults are stored as if the user had entered them.
  */
 const EARLIER_MAX = 16;
 
 /**
- * Computes {@link Source.earlier} when the source's bytes have been decoded once more, to `value`. The previous
- * decoding is added if it showed something else.
+ * Computes the new {@link Source.earlier} after the source's bytes have been decoded once more, to `value`. The
+ * previous result of decoding them is added to that list if it differs from `value`, as it does with random defaults.
  */
 export function earlierThan(value: unknown, source: Source | undefined): Source["earlier"] {
   const last = originOf(source?.value)?.reading;
@@ -53,8 +53,9 @@ export function earlierThan(value: unknown, source: Source | undefined): Source[
 }
 
 /**
- * Pairs each stored value of the source with what the program was shown for it. Undefined if the schema rejects all of
- * them. The program has then seen none, and its write replaces them.
+ * Pairs each stored value in the source with the schema's output for it, as the program has read it. `next` is the
+ * value that the program writes. Undefined if the schema rejects all the stored values: the program has then seen none
+ * of them, and its write replaces them.
  */
 export function* basisOf(
   { bytes, value, earlier = [], siblings = [] }: Source,
@@ -86,8 +87,8 @@ export function* basisOf(
 }
 
 /**
- * Guesses which decoding the program has edited: the one that has the most leaf values in common with its new value
- * `next`.
+ * Guesses which of several results of decoding the same bytes the program has edited. It is the one that has the most
+ * leaf values in common with the program's new value `next`.
  */
 function likeliest(readings: readonly Decoding[], next: unknown): Decoding {
   const leavesOf = (value: unknown): string[] =>

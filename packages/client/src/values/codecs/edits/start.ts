@@ -12,7 +12,7 @@ import { waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
 import { varyingAmong } from "./varying.js";
 
-/** A stored value and the value that the schema shows for it, both without the fields in which they are equal. */
+/** A stored value and the schema's output for it, both without the fields in which they are equal. */
 type Difference = readonly [stored: unknown, shown: unknown];
 
 interface Start {
@@ -34,11 +34,13 @@ export interface Shown {
 }
 
 interface Completing {
-  /** Paths whose defaults must be stored, in addition to those that merge rules and indexes name. */
+  /**
+   * Paths for which the schema's default must be stored, in addition to the paths that merge rules and indexes name.
+   */
   readonly more?: readonly Pointer[];
   /**
-   * The program's own value. If it has a value for a random default, that one is stored, because the program may have
-   * used it already.
+   * The value that the program writes. If it has a value at the path of a random default, that value is stored instead
+   * of a newly generated one, because the program may have used it already.
    */
   readonly seen?: unknown;
 }
@@ -46,8 +48,8 @@ interface Completing {
 const starts = new WeakMap<Uint8Array, Start>();
 
 /**
- * The start of the edit that produced `bytes`: how the value that the schema showed differed from the stored one.
- * Undefined if they did not differ.
+ * Given the encoded result of an edit, returns how the value that the program started from (migrated, and with the
+ * schema's defaults) differed from the stored one. Undefined if they did not differ.
  */
 export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);
@@ -60,7 +62,10 @@ export class Starts {
     readonly schema: object,
   ) {}
 
-  /** Returns the stored value with the defaults added that {@link toStore} selects. */
+  /**
+   * Returns the stored value of `part`, with those of the schema's defaults added that a write must store ({@link
+   * toStore}).
+   */
   *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
     return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
   }
@@ -84,15 +89,17 @@ export class Starts {
   }
 
   /**
-   * Whether an edit of this value starts from something other than what is stored, so that its start must be recorded.
+   * Whether an edit of this value starts from something other than what is stored, because a migration or the schema
+   * has changed it. That difference must then be remembered, so that it does not count as a change by the writer.
    */
   isDerived({ bytes, part, isMigrated }: Shown): boolean {
     return isMigrated || !same(part.stored, part.shown) || starts.has(bytes);
   }
 
   /**
-   * Records the start of an edit that has turned `old` into `result`, which is encoded as `written`. The start is the
-   * stored value plus the defaults that `result` stores. Pass `from` if some defaults were added to the stored value
+   * Remembers the value that an edit started from, so that the write's change record can be computed from it. The edit
+   * has turned `old` into `result`, which is encoded as `written`. It counts as starting from the stored value plus
+   * those of the schema's defaults that `result` stores. Pass `from` if some defaults were added to the stored value
    * already.
    */
   *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
@@ -102,12 +109,13 @@ export class Starts {
   }
 
   noteExactly({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
-    // Updates that share one write each edit the result of the one before. So the final bytes must also inherit the
-    // start of the earlier updates.
+    // If several updates are combined into one write, each edits the result of the one before. So `written` must also
+    // inherit what was remembered for `bytes`: how the value that the earlier updates started from differed from the
+    // stored one.
     const earlier = starts.get(bytes);
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
-    // A migration may keep an old field, which the schema then hides. Leave it out of the start, so that the new field
-    // still counts as derived from it.
+    // A migration may keep an old field, which the schema then drops from its output. Leave that field out of the value
+    // that the edit started from, so that the new field which replaces it still counts as derived from it.
     const hidden = isMigrated ? part.hidden : [];
     const isShown = (name: string): boolean => !hidden.includes(name);
     const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;

@@ -7,7 +7,9 @@ import { isBytes } from "../../../base/is-bytes.js";
 export type Fields = Readonly<Record<string, unknown>>;
 export type Path = readonly (string | number)[];
 
-/** A stored number, kept as text because JavaScript would print it with other digits. */
+/**
+ * A stored JSON number, held as its original text because JavaScript would print it with other digits, as with `1.50`.
+ */
 export class Digits {
   constructor(readonly text: string) {}
 

@@ -8,18 +8,18 @@ import type { Steps } from "./steps.js";
 import { isObject, same, valueAt } from "./trees.js";
 
 /**
- * How often the schema is run to see whether a new default varies. A default that picks one of two values at random is
- * then mistaken for a constant in only one of 65,536 processes.
+ * How many times the schema is run to see whether a default that was not seen before differs between runs. A default
+ * that picks one of two values at random is then mistaken for a constant in only one of 65,536 processes.
  */
 const FIRST_RUNS = 16;
 const NAMES_MAX = 1000;
 /**
- * A number from here up is taken for a timestamp: this is the year 2001 in seconds. A constant default that is so large
- * is stored too, which does no harm.
+ * A numeric default of at least this size is taken for the current time, and is therefore stored: as seconds since the
+ * epoch, this is the year 2001. A constant default that is so large is stored too, which does no harm.
  */
 const TIME_MIN = 1e9;
 
-/** For each schema, whether a default with this name has ever varied. */
+/** For each schema, by field name: whether that field's default has ever differed between runs of the schema. */
 const known = new WeakMap<object, Recent<boolean>>();
 
 /**
@@ -48,8 +48,8 @@ export function* varyingAmong(
 }
 
 /**
- * Whether a value looks like a time, or contains one. Running the schema again would not reveal that, because runs in
- * quick succession may get the same time.
+ * Whether a default value looks like a date or a time, or contains one. Running the schema again would not reveal that
+ * such a default changes, because runs in quick succession may get the same time.
  */
 function hasTime(value: unknown): boolean {
   if (typeof value === "number") return value >= TIME_MIN && value < Number.MAX_SAFE_INTEGER;
