@@ -7,8 +7,8 @@ import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, DeleteOptions, PutOptions, ReadOptions } from "./buckets.js";
 
 /**
- * The default options of a call. Nearly all calls have none, and the code recognizes this one object and skips its
- * checks of the options.
+ * The options object of a call to which the program has passed none, as in nearly all calls. The code recognizes this
+ * one object by identity, and then skips checking the options.
  */
 export const NO_OPTIONS = {} as const;
 
@@ -16,8 +16,9 @@ export const NO_OPTIONS = {} as const;
 export type Urgency = Pick<RawGetOptions, "isUrgent">;
 
 /**
- * A mutable version of a transport's options, so that the caller can fill in more fields. The objects have every field
- * from the start, because adding a field to a spread copy is slow in V8: it was half of a put's cost.
+ * A mutable version of a transport's options, so that the caller can fill in more fields. These objects are created
+ * with every field, even if it is undefined, because adding a field to a spread copy is slow in V8: it was half of a
+ * put's cost.
  */
 type Open<O> = { -readonly [K in keyof O]: O[K] };
 
@@ -78,14 +79,14 @@ export function writingOf(
     expires,
     contentType,
     explain: explain !== false,
-    // A register has no history.
+    // `purge` erases a key's history, and a strongly consistent key has none.
     purge: register === undefined ? each.purge : undefined,
     consistent: register !== undefined,
     ifVersion: register?.ifVersion,
     patch: register?.patch,
     keepsValue: register?.keepsValue,
-    // A lock's write always follows a read, so it counts as the next step of a call. It then goes ahead of the queued
-    // reads of those who wait for the lock.
+    // `isNextStep` puts a request ahead of the new calls in the client's queue. The writes of locks (`isUrgent`) always
+    // follow a read, so they get it too, and go ahead of the queued reads of the callers that wait for the lock.
     isNextStep: register?.isNextStep ?? bucket.isUrgent,
     isUrgent: bucket.isUrgent,
     document: undefined,

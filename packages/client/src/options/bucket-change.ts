@@ -18,7 +18,10 @@ export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts
    * removes it.
    */
   readonly schema?: JsonSchema | StandardJSONSchemaV1 | null | undefined;
-  /** Seconds until values expire by default, or a text such as `"1h"`; 0, `"none"` or null: never. */
+  /**
+   * The default time to live of values, in seconds or as a text such as `"1h"`. With 0, `"none"` or null, values never
+   * expire.
+   */
   readonly ttl?: Duration | null;
   /**
    * Sets the merge rules of these paths, and keeps those of other paths. `null` for a path removes its rule, and
@@ -33,9 +36,10 @@ export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts
 };
 
 /**
- * Converts the argument of `configure` to the request that changes only the rules and indexes that it names (I1736).
- * The result is a copy, because a retry reads it again, and by then the program may have modified its object for the
- * next bucket. Invalid settings are kept as they are, so that the transport rejects them.
+ * Converts the argument of `configure` into a request that changes only the merge rules and indexes that the argument
+ * names, and keeps the bucket's others (I1736). The result is a copy, because a retry reads it again, and by then the
+ * program may have modified its object for the next bucket. Invalid settings are passed on as they are, so that the
+ * transport rejects them.
  */
 export function editOf(change: BucketChange): BucketEdit & { readonly n?: unknown } {
   if (typeof change !== "object" || change === null) return change;
@@ -52,10 +56,14 @@ export function editOf(change: BucketChange): BucketEdit & { readonly n?: unknow
   return bucketEditProblem(edit) === undefined ? (JSON.parse(JSON.stringify(edit)) as BucketEdit) : edit;
 }
 
-/** What is stored is a schema's input, in which a field with a default may be missing. */
+/**
+ * Converts a schema object, such as Zod's, to a JSON Schema, and returns a JSON Schema as it is. It asks for the
+ * schema's input type, because that describes what is stored: a field with a default may be missing there.
+ */
 function jsonSchemaOf(schema: JsonSchema | StandardJSONSchemaV1): unknown {
   const standard = (schema as Partial<StandardJSONSchemaV1>)["~standard"];
-  // The JSON Schemas that Zod gives have a hidden `~standard` too, and may have been edited since.
+  // A JSON Schema that Zod has generated has a hidden `~standard` property too. Recognize it by `$schema`, and use it
+  // as it is, because the program may have edited it since.
   if (standard === undefined || "$schema" in schema) return schema;
   try {
     if (standard.jsonSchema === undefined) throw new Error("its library has no Standard JSON Schema");

@@ -27,7 +27,7 @@ export interface UpdateOptions<T> extends ReadOptions {
   readonly ifExists?: boolean | undefined;
   /** How many replicas must store the new value durably. */
   readonly w?: QuorumArg | undefined;
-  /** Seconds until the new value expires. Default: the value keeps what is left of its expiry. */
+  /** Seconds until the new value expires. By default, it expires at the same time as the value that it replaces. */
   readonly ttl?: Duration | undefined;
   /** Replaces the bucket's resolver for this call. */
   readonly resolve?: Resolver<T> | undefined;
@@ -116,7 +116,10 @@ export interface BucketDefaults {
   readonly r?: QuorumArg | undefined;
   /** How many replicas must store a write durably. Default: the bucket's configuration in the cluster. */
   readonly w?: QuorumArg | undefined;
-  /** `false`: only a key's primary replicas count for a quorum. `true` (default): fallbacks may replace unreachable primaries. */
+  /**
+   * With `false`, only a key's primary replicas count toward a quorum. With `true` (the default), fallback nodes may
+   * count in place of unreachable primaries.
+   */
   readonly sloppy?: boolean | undefined;
   /**
    * After this many milliseconds without a response, the client also sends a read to a second node (a hedged read).
@@ -130,7 +133,8 @@ export interface BucketDefaults {
    */
   readonly ttl?: Duration | undefined;
   /**
-   * With `true`, the first call makes the bucket ordered, if it is empty and the token has the `configure` permission.
+   * With `true`, the first call through this bucket object configures the bucket as ordered, so that it supports sort
+   * keys and range queries. That happens only if the bucket is empty, and the token has the `configure` permission.
    */
   readonly ordered?: boolean | undefined;
 }
@@ -142,8 +146,8 @@ export interface BucketOptions<T, In = never> extends BucketDefaults, BucketMode
    */
   readonly codec: Codec<T, In>;
   /**
-   * Merges siblings into one value. Without a resolver here or at the client, reads return the siblings. (`NoInfer`: the type of values
-   * comes from the codec alone.)
+   * Merges siblings into one value. If neither this option nor the client's has a resolver, reads return the siblings.
+   * `NoInfer` makes TypeScript infer the type of the values from the codec alone.
    */
   readonly resolve?: Resolver<NoInfer<T>> | undefined;
 }
@@ -155,7 +159,10 @@ export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions
 }
 
 export interface ClientDefaults {
-  /** Timeout in milliseconds of calls that set none (default 5,000; over a URL, more on a slow connection). */
+  /**
+   * The timeout in milliseconds for calls that set none. The default is 5,000. If the client connects to a URL, that
+   * default grows on a slow connection.
+   */
   readonly timeout?: Duration | undefined;
   /** The default for the option `hedge` of this client's buckets. */
   readonly hedge?: Duration | undefined;

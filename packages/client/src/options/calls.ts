@@ -1,6 +1,6 @@
 /**
- * The options that each call has. handles/listed-options.ts does not compile if the type of a call's options has one that
- * is missing here.
+ * The names of the options that each call accepts. handles/listed-options.ts fails to compile if the TypeScript type of
+ * a call's options has an option that is missing here.
  */
 import type { OptionName } from "./option-check.js";
 

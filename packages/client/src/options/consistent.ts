@@ -60,7 +60,10 @@ export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "ti
    * If the option is present but undefined, the key must have no value. So you can pass `found?.version`.
    */
   readonly ifVersion?: string | undefined;
-  /** A consistent bucket keeps no history, so this erases nothing more than the delete does. */
+  /**
+   * Accepted as in other buckets, where it also erases the key's history. A strongly consistent bucket keeps no
+   * history, so here it has no effect.
+   */
   readonly purge?: boolean | undefined;
 }
 
@@ -90,7 +93,10 @@ export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | 
 
 export interface ConsistentFindOptions<Big extends bigint = never> extends Omit<FindOptions<Big>, "r"> {}
 
-/** One key to write with `putMany`. An entry's `ttl` or `expires` replaces both of these options of the call. */
+/**
+ * One key to write with `putMany`. If the entry has `ttl` or `expires`, both the `ttl` and the `expires` of the call's
+ * options are ignored for it.
+ */
 export interface ConsistentEntry<T>
   extends ItemKey, Pick<ConsistentPutOptions, "ifVersion" | "ifAbsent" | "ttl" | "expires"> {
   readonly value: T;

@@ -9,8 +9,9 @@ import type { Question } from "../base/results/question.js";
 export interface DocumentsOptions<T, In = unknown, Index extends string = string>
   extends BucketDefaults, BucketModel<Index>, JsonOptions<T, In> {
   /**
-   * The value from which `update` and `patch` start if the key has none. If several clients create the document
-   * concurrently, their values are merged as edits of this one. `get` still returns undefined for a missing key.
+   * The value from which `update` and `patch` start if the key has no value. If several clients create the document
+   * concurrently, their values are merged as edits of this initial value. `get` still returns undefined for a missing
+   * key.
    */
   readonly initial?: NoInfer<T | InputOf<In, T>> | undefined;
 }
@@ -22,8 +23,9 @@ export interface Document<T> {
   /** The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. */
   readonly questions: readonly Question<T>[];
   /**
-   * The causal context of this read, which is good for one save. Pass it to `put`, or the whole result as `base`, to
-   * save an edit of `value`. That keeps the changes that others have made since.
+   * The causal context of this read. To save an edit of `value`, pass it to `put`, or pass this whole result as the
+   * option `base`. That keeps the changes that others have made since. Use it for one save only, and base the next save
+   * on the result of that one.
    */
   readonly context: string;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */
@@ -47,8 +49,9 @@ export interface SaveBase {
 
 export interface BaseOption {
   /**
-   * The read or write that this write follows, in place of its `context`. A save then merges exactly, even if the nodes
-   * have forgotten that version. If the option is present but undefined, the read found nothing.
+   * The result of the read or write that this write is based on, to be passed instead of its `context`. It includes the
+   * value that was edited, so a save can be merged exactly even if the nodes no longer have that version. If the option
+   * is present but undefined, the read found nothing.
    */
   readonly base?: SaveBase | null | undefined;
 }

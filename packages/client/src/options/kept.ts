@@ -1,4 +1,4 @@
-/** What a value keeps if it is read and written back: its content type and its expiry time. */
+/** Helpers that preserve a value's content type and expiry time when the value is read and then written back. */
 import { isDeepStrictEqual } from "#platform";
 import type { Codec } from "../values/codecs/codec.js";
 import { DEFAULT_CONTENT_TYPE } from "../port/commands.js";
@@ -22,8 +22,8 @@ export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonl
 }
 
 /**
- * Whether `value` still equals what the stored bytes decode to. That a resolver has returned a sibling's own object
- * does not prove this, because it may have merged the other siblings into that object.
+ * Whether a resolver's result `value` equals what a sibling's stored bytes decode to. It is not enough that the
+ * resolver has returned that sibling's own object, because it may have merged the other siblings into that object.
  */
 export async function isStoredForm<T>(
   codec: Codec<T>,
@@ -34,8 +34,8 @@ export async function isStoredForm<T>(
 }
 
 /**
- * Returns the write options that preserve the expiry `expires`. For a value that never expires this is `ttl: 0`, or the
- * write would get the bucket's default TTL.
+ * Returns the write options that preserve the expiry time `expires`. For a value that never expires they are `ttl: 0`,
+ * since the write would otherwise get the bucket's default TTL.
  */
 export function keeping(expires: number | undefined): Pick<RawPutOptions, "ttl" | "expires"> {
   return expires === undefined ? { ttl: 0 } : { expires };

@@ -1,8 +1,8 @@
 /**
- * Handles the options that a call does not have. Plain JavaScript may pass unknown options, from a
- * typo or from another store's API. A write that ignored one could overwrite a value, or keep it for ever, so it fails
- * (I1735). So do the calls that set the defaults of writes. A read only warns, because a program may pass one object to
- * its reads and its writes, unless the option would have changed the result.
+ * Handles options that a call does not support. Plain JavaScript may pass such options, from a typo or from another
+ * store's API. A write that ignored one could overwrite a value, or never let it expire, so the write fails (I1735). So
+ * do the calls that set the defaults of writes, such as `kv.bucket`. A read only warns, because a program may pass one
+ * object to its reads and its writes. But a read fails too if the option would have changed its result.
  */
 import { quorumProblem, type QuorumArg, changeNames } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -13,7 +13,7 @@ import { NO_OPTIONS } from "./asked.js";
 import { checkOwnOptions } from "./option-check.js";
 import { CALLS, type CallName } from "./calls.js";
 
-/** The calls that only read, by the last word of their name. */
+/** Matches the names of the calls that only read, such as `documents.get`, by their last word. */
 const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
 /** The options that decide which keys a list or a watch returns. */
 const SELECTING = ["key", "prefix", "start", "end", "reverse", "equal", "cursor", "limit"];
@@ -26,8 +26,8 @@ const WARNINGS_MAX = 100;
 const warned = new Set<string>();
 
 /**
- * The fields, other than `context`, that results of calls can have. They are no unknown options if a program passes
- * a result as options.
+ * The fields, other than `context`, that the results of calls can have. A program may pass a result as the options of a
+ * write, in order to use its `context`, and these fields are then not rejected as unknown options.
  */
 const RESULT_FIELDS = "value json questions siblings expires guessed trace key sort ok type deleted cursor".split(" ");
 
@@ -63,8 +63,9 @@ export function refuseUnknown(
 }
 
 /**
- * Checks the options of a read. It warns once of each one that is not in `list` or in `harmless`.
- * @throws ValidationError if the program seems to rely on the option to select keys, or to get a fresh value.
+ * Checks the options of a read, and warns once about each that is neither in `list`, the options that the call
+ * supports, nor in `harmless`.
+ * @throws ValidationError if the program seems to rely on such an option to select keys, or to get a fresh value.
  */
 export function warnOfUnknown(
   call: string,
@@ -99,8 +100,8 @@ function adviceFor(call: string, name: string, list: readonly string[]): string 
 }
 
 /**
- * Returns advice for an unknown option of `kv.documents`, `kv.bucket` or `kv.consistentBucket`, if the option belongs
- * to another of these three, or to `configure`.
+ * Returns advice for an option that was passed to one of `kv.documents`, `kv.bucket` and `kv.consistentBucket`, but
+ * belongs to another of them, or to `configure`. `list` has the options that the called method supports.
  */
 function adviceAtOpening(name: string, list: readonly string[]): string | undefined {
   if (/^(consisten|strong|lineari)/i.test(name))
@@ -120,9 +121,12 @@ function isConsistent(call: string): boolean {
   return call.startsWith("consistent") || call.startsWith("tx.");
 }
 
-/** Names of options that a program may mean as a condition. */
+/** Matches the names of options by which a program may mean to make a write conditional, such as `ifMatch` or `nx`. */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
-/** These are conditions even if they are undefined, which says that the read found nothing. */
+/**
+ * The options that say which read a write is based on. They count as conditions even if their value is undefined, which
+ * means that the read found nothing.
+ */
 const OF_READ = ["context", "base", "ifVersion"];
 
 /**
@@ -145,7 +149,8 @@ function refuseConditions(call: string, options: object, list: readonly string[]
 const ENTRY_FIELDS = "key sort value context base ifAbsent ttl expires".split(" ");
 
 /**
- * Rejects the fields of an entry of an eventually consistent bucket's `putMany` that its put would not receive.
+ * Rejects an entry of an eventually consistent bucket's `putMany` if it has a field that would be ignored, because
+ * `putMany` does not pass it on to the entry's put.
  * @throws ValidationError
  */
 export function refuseUnknownOfEntry(entry: object): void {
@@ -164,7 +169,10 @@ export function refuseConditionsOfOperation(operation: { readonly op: "get" | "p
   refuseConditions(operation.op, operation, conditionsOfOperations[operation.op]);
 }
 
-/** A strongly consistent bucket accepts these options if they ask for no other quorum than its majority. */
+/**
+ * The quorum options. A strongly consistent bucket always uses a majority, but tolerates these options if they ask for
+ * nothing else.
+ */
 const QUORUMS = ["r", "w", "sloppy"];
 
 /**
@@ -194,8 +202,8 @@ function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: r
 
 /**
  * Returns the option `expires`, or undefined if it should be ignored. Programs spread the result of a read into a
- * write's options to pass its context. If they also give a `ttl`, that wins over the `expires` of the old value. `null`
- * counts as not given, because database rows use it for "no expiry".
+ * write's options to pass its context, which also copies the old value's `expires`. If they give a `ttl` as well, the
+ * `ttl` wins. `null` counts as not given, because database rows use it for "no expiry".
  */
 export function expiresOf(given: { readonly expires?: number | null | undefined }, ttl: unknown): number | undefined {
   return ttl !== undefined && ("siblings" in given || "questions" in given) ? undefined : (given.expires ?? undefined);
@@ -215,9 +223,10 @@ export function copyOfOptions<T extends object>(call: CallName, options: T): T {
 }
 
 /**
- * Checks the names of a call's options, and returns the options in normalized form. `key` is the key of a put or a
- * delete.
- * @throws ValidationError for an option that the call does not have, unless a read can safely ignore it.
+ * Checks the names of a call's options, and returns the options in normalized form. `key` is given for a put or a
+ * delete, and is the key that it writes.
+ * @throws ValidationError for an option that the call does not have, unless the call is a read that can safely ignore
+ * it.
  */
 export function taken<T extends object>(call: CallName, options: T, key?: Key): T {
   const list: readonly string[] = CALLS[call];

@@ -35,7 +35,7 @@ const isText: Check = (value, name) =>
 const isObject: Check = (value, name) =>
   typeof value === "object" && value !== null ? undefined : `${name} is an object, not ${shown(value)}`;
 
-/** The options whose values are checked wherever they occur. */
+/** The checks for the options whose values are validated in every call that is given them, by option name. */
 const SHARED = {
   signal: (value) => (isSignal(value) ? undefined : `signal is an AbortSignal, not ${shown(value)}`),
   timeout: (value) => (isNumber(msOf(value), 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value)),
@@ -56,8 +56,8 @@ const SHARED = {
 } satisfies Record<string, Check>;
 
 /**
- * Checks that apply only to the calls that support the option. A read ignores the options of other calls, whatever
- * their values are.
+ * The checks for the options whose values are validated only in the calls that support them, by option name. A read
+ * ignores the options of other calls, whatever their values are.
  */
 const OWN = {
   expires: (value) => expiresProblem(value as number),
@@ -92,7 +92,7 @@ const OWN = {
     isNumber(msOf(value, "delay"), 0, 60_000) ? undefined : `delay is 0-60000 ms, not ${shown(value)}`,
 } satisfies Record<string, Check>;
 
-/** The options whose values are checked by the code that uses them. */
+/** The options whose values this file does not validate, because the code that uses them does. */
 type CheckedInUse =
   | "also"
   | "base"
@@ -114,15 +114,16 @@ const checks = new Map<string, Check>(Object.entries(SHARED));
 const ownChecks = new Map<string, Check>(Object.entries(OWN));
 
 /**
- * Validates the options in `ownChecks`, but only those that are in `own`, the options that this call supports.
- * @throws ValidationError that names the wrong option.
+ * Validates the values of the options that have a check in `ownChecks`. It skips an option that is not in `own`, the
+ * list of options that this call supports.
+ * @throws ValidationError that names the invalid option.
  */
 export function checkOwnOptions(options: object, own: readonly string[]): void {
   for (const name in options) {
     const check = ownChecks.get(name);
     if (check === undefined || !own.includes(name)) continue;
-    // Only a find has the option `equal`. Its `start` and `end` may be any value that an index can hold, and find.ts
-    // checks them.
+    // Skip the check for strings in a `find`, which is recognized by its option `equal`. Its `start` and `end` may be
+    // any value that an index can hold, and calls/find.ts checks them.
     if (check === isText && own.includes("equal")) continue;
     const value = (options as Record<string, unknown>)[name];
     const problem = value === undefined ? undefined : check(value, name);
@@ -155,7 +156,10 @@ function isCount(value: unknown): boolean {
   return Number.isInteger(value) && isNumber(value, 1, sharedLimits.listLimitMax);
 }
 
-/** Checks for the methods that we use instead of the class: an AbortSignal of another realm (a vm context, an iframe) is valid too. */
+/**
+ * Whether a value is an AbortSignal. It checks for the members that the client uses, and not for the class, because a
+ * signal from another realm (a vm context, an iframe) is valid too.
+ */
 function isSignal(value: unknown): boolean {
   return (
     typeof value === "object" &&
