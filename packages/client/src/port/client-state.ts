@@ -1,12 +1,21 @@
-/** What all buckets, sessions and editors of one client share. Its innermost transport creates it, and wrappers pass it on. */
+/**
+ * The state that all buckets, sessions and editors of one client share. The client's innermost transport creates it,
+ * and the transports that wrap that one expose the same object.
+ */
 import { OpenEditors } from "./open-editors.js";
 import { YjsBuckets } from "./yjs-buckets.js";
 
 export class ClientState {
   readonly editors = new OpenEditors();
   readonly yjsBuckets = new YjsBuckets();
-  /** The pairs of buckets for which a live query has warned that it reads the second without following it. */
+  /**
+   * The warnings already given about a live query of one bucket that also reads another bucket, whose changes it does
+   * not watch. Each entry is the two bucket names, so that the warning is given only once for each pair.
+   */
   readonly unfollowed = new Set<string>();
-  /** With the option `offline`, the client's `LocalData`. The layers below the editors only close it. */
+  /**
+   * The client's storage on the device (`LocalData`), if it has the option `offline`. Only `close` is declared here,
+   * because the code in the layers below the editors needs nothing else of it.
+   */
   local: { close(): Promise<void> } | undefined;
 }

@@ -79,8 +79,9 @@ export function putCommandOf(
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
-  // A blind write is a plain put with an empty context. It is sent with an empty change record, because a node of
-  // release 0.6 takes one that has no record at all for the first update of a key.
+  // A blind write is a put with an empty context, which is not a patch, a document write or a strongly consistent
+  // write, and does not replace this client's own earlier writes. It is sent with an empty change record, because a
+  // node of release 0.6 would treat a put without any change record as the first update of a key.
   const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   const operation = aged(operationOf(primitives, named, options), options);
@@ -123,7 +124,7 @@ function aged(operation: OperationTag | undefined, { ageMs }: DeleteOptions): Op
 
 export function writeResult(done: PutDone): WriteResult {
   const { context, siblings, version, value, expiresAtMs, needed, received, fallbacks, trace } = done;
-  // Copied, because a slice would keep the whole receive buffer in memory.
+  // Copy the context and the value, because a view of the receive buffer would keep that whole buffer in memory.
   const result = {
     context: context.slice(),
     siblings,

@@ -1,8 +1,8 @@
 /**
- * A random idempotency key that the client generates for a transaction. The key determines which members store the
- * transaction record, and those may be down while the owners of the transaction's keys are up. So after
- * `quorum-not-met` the client generates a new key, unless an attempt with the old one may have taken effect
- * (I553).
+ * A random idempotency key that the client generates for a transaction. The idempotency key determines which members
+ * store the transaction record, and those may be down while the owners of the keys that the transaction writes are up.
+ * So after `quorum-not-met` the client generates a new idempotency key, unless an attempt with the old one may have
+ * taken effect (I553).
  */
 import { randomUUID } from "#platform";
 import { KvorumError } from "../base/errors.js";

@@ -1,6 +1,6 @@
 /**
- * A client's editors that have not ended. They save when the page is hidden or the client is closed, and pause while
- * the client deletes their document.
+ * Tracks the editors of one client that are still open, so that they save when the page is hidden or the client is
+ * closed, and pause while the client deletes their document.
  */
 import { nameOf, type Key } from "../base/key.js";
 import { onPageEnd } from "../base/platform/page-end.js";
@@ -11,8 +11,8 @@ export interface OpenEditor {
   /** Closes the editor after one last attempt to save, and rejects if changes are lost. */
   readonly end: () => Promise<void>;
   /**
-   * The document that the editor edits, with `name` as `nameOf` returns it. `hold` pauses the editor's saves. A Yjs
-   * provider, which also registers here, has no `document`.
+   * The document that the editor edits. `name` identifies its key, as `nameOf(bucket, key)` returns it. `hold` pauses
+   * the editor's saves. A Yjs provider also registers as an open editor, and has no `document`.
    */
   readonly document?: { readonly bucket: string; readonly name: string; readonly hold: () => HeldSaves };
 }
@@ -20,8 +20,8 @@ export interface OpenEditor {
 /** An editor whose saves are paused while its client deletes the document. */
 export interface HeldSaves {
   /**
-   * Resolves when the editor's saves that were in flight have finished. The result is the save that was stored
-   * meanwhile, if any.
+   * Resolves when the saves that the editor had in flight when it was paused have finished. The result is the save that
+   * the cluster has stored since the pause, if there is one.
    */
   readonly stored: Promise<StoredSave | undefined>;
   /**
@@ -32,7 +32,9 @@ export interface HeldSaves {
 }
 
 export interface StoredSave {
-  /** The causal context that the save started from. `context` is the one that its response returned. */
+  /**
+   * The causal context that the save was based on. The field `context` is the one that the save's response returned.
+   */
   readonly from: string;
   readonly context: Uint8Array;
 }
@@ -41,7 +43,7 @@ export class OpenEditors {
   readonly #open = new Set<OpenEditor>();
   #stopListening: (() => void) | undefined;
 
-  /** Returns a function that removes the editor again. */
+  /** Registers an open editor, and returns a function that removes it again. */
   add(editor: OpenEditor): () => void {
     const open = this.#open;
     if (open.size === 0) this.#stopListening = onPageEnd(() => open.forEach((each) => each.saveNow()));

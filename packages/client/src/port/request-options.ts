@@ -16,21 +16,24 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly timeoutMs?: number | undefined;
   /**
    * The longest that the request may take, in milliseconds. Up to this limit, `timeoutMs` is extended by the time that
-   * the network takes, as for connecting or for a large transfer.
+   * the network takes, for example to connect or to transfer a large value.
    */
   readonly limitMs?: number | undefined;
   /**
-   * Whether `timeoutMs` is the remainder of the default timeout, and not of one that the program has set. It may then
-   * be extended by the time that the network takes.
+   * True if the program has set no timeout, so that `timeoutMs` is what remains of the default one. `timeoutMs` may
+   * then be extended by the time that the network takes.
    */
   readonly mayGrow?: boolean | undefined;
-  /** Where the call records what it did, if a program subscribed to traces. */
+  /**
+   * Set if a program has subscribed to traces. The transports note in it the node that the request was last sent to,
+   * the number of retries, and whether the read was also sent to a second node.
+   */
   readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the response must include a trace of the request's path through the cluster. */
   readonly explain?: boolean | undefined;
   /**
-   * Whether the request times out early if its member stops responding, even to pings. This is for callers that then
-   * retry it.
+   * With `true`, the request times out before `timeoutMs` if the member that it was sent to stops responding, even to
+   * pings. This is for callers that retry the request after a timeout.
    */
   readonly isImpatient?: boolean | undefined;
   /**
@@ -39,8 +42,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    */
   readonly isNextStep?: boolean | undefined;
   /**
-   * Set for the requests of locks. They have a queue of their own in the client, and use a second connection if the
-   * first is busy, so other requests cannot delay them.
+   * Set for the requests of locks. They have a queue of their own in the client, and use a second connection to a
+   * member if the first is busy, so that they do not wait behind other requests.
    */
   readonly isUrgent?: boolean | undefined;
   /**
@@ -60,7 +63,10 @@ export interface HedgeOptions extends CallOptions {
 }
 
 export interface KindOptions {
-  /** Whether the key is a register of a consistent bucket. The members refuse a key of the wrong kind. */
+  /**
+   * Whether the key is in a strongly consistent bucket. The members reject the request if this does not match the
+   * bucket.
+   */
   readonly consistent?: boolean | undefined;
 }
 
@@ -70,8 +76,8 @@ export interface TransactOptions extends CallOptions {
    */
   readonly idempotencyKey?: string | undefined;
   /**
-   * An idempotency key that the client generates, in place of `idempotencyKey`. `RetryingTransport` gets the key for
-   * each attempt from it.
+   * Generates the idempotency key of a transaction for which the program has given no `idempotencyKey`.
+   * `RetryingTransport` asks it for the key of each attempt.
    */
   readonly drawnKey?: DrawnKey | undefined;
   readonly reservation?: Transact["reservation"];
@@ -86,8 +92,8 @@ export interface GetOptions
   extends HedgeOptions, KindOptions, Pick<buckets.ReadOptions, "r" | "sloppy">, Pick<GetCommand, "lostForMs"> {
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Called before each retry of the read. For the read of an update, a retry counts like a lost race: the elapsed time
-   * is added to `lostForMs`.
+   * Called before each retry of the read. An update of a key uses it to treat a retry like an attempt that has lost
+   * against a concurrent write: it then tells the node, in `lostForMs`, how long the update has been running.
    */
   readonly onRetry?: (() => void) | undefined;
 }
@@ -103,15 +109,15 @@ export interface DeleteOptions
   /** 16 unique bytes that serve as the idempotency key, for callers that generate one for each write. */
   readonly operationId?: Uint8Array | undefined;
   /**
-   * The number of this attempt. With 1, the coordinator knows that there was no earlier attempt, and need not look for
-   * one.
+   * The number of this attempt of the write, starting at 1. With 1, the coordinator knows that there was no earlier
+   * attempt, and need not look for one.
    */
   readonly attempt?: number | undefined;
   /** For a retry: the milliseconds since the first attempt began. It is undefined if that is not known. */
   readonly ageMs?: number | undefined;
   /**
-   * Writes only if the register's value has this version. With `*`, it writes only if the key has any value. `*` also
-   * works for patches of eventually consistent keys, and for updates of documents.
+   * For a strongly consistent key: writes only if its value has this version. With `*`, it writes only if the key has
+   * any value. `*` also works for patches of eventually consistent keys, and for updates of documents.
    */
   readonly ifVersion?: string | undefined;
 }
@@ -122,12 +128,12 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly contentType?: string | undefined;
   /**
    * Set instead of `context` for a write that replaces only this client's own earlier writes of the key. The bytes are
-   * the context that the latest of those returned, or empty if none is known.
+   * the context that the latest of those writes returned, or empty if the client knows of none.
    */
   readonly own?: Uint8Array | undefined;
   /**
-   * The change record, which tells later merges what this write has changed. It is empty if the write has none. If it
-   * is undefined, the coordinator computes one where it can.
+   * The change record, which tells later merges what this write has changed. Empty bytes mean that the version is
+   * stored without one. If the field is undefined, the coordinator computes a change record where it can.
    */
   readonly changes?: Uint8Array | undefined;
   /**
@@ -140,10 +146,12 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
    * or delete. `touchOf` creates these bytes.
    */
   readonly touch?: Uint8Array | undefined;
-  /** Set to change only the expiry of a register, and keep its value. The bytes of the put are then empty. */
+  /**
+   * Set to change only the expiry of a strongly consistent key, and keep its value. The put's own value is then empty.
+   */
   readonly keepsValue?: true | undefined;
   /**
-   * Set if the bytes are a patch, whose media type is `contentType`. An owner reads the key from `r` replicas, and
+   * Set if the put's value is a patch, whose media type is `contentType`. An owner reads the key from `r` replicas, and
    * applies the patch to the result.
    */
   readonly patch?: { readonly r: buckets.ReadOptions["r"] } | undefined;
@@ -155,22 +163,25 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
 /** The puts of one `putMany`, which have different keys. */
 export interface PutGroup {
   /**
-   * Whether the puts should be sent in batches. It becomes false once a member could not store most values of a batch,
-   * so that they had to be sent again one by one.
+   * Whether the puts should be sent in batches. It becomes false once a member could not store most values of a batch
+   * as part of that batch, so that the client had to send them again one by one.
    */
   isWorthwhile: boolean;
 }
 
 export interface WriteResult {
-  /** The context covers this write and what the request's context covered, nothing else. */
+  /**
+   * The causal context for a following write. It covers this write and what the request's context covered, nothing
+   * else.
+   */
   readonly context: Uint8Array;
-  /** The number of values that the coordinator holds after the write. */
+  /** The number of concurrent values (siblings) that the coordinator has for the key after the write. */
   readonly siblings: number;
-  /** The new version, if the key is a register. */
+  /** The new version, if the key is in a strongly consistent bucket. */
   readonly version?: string | undefined;
   /** After a patch: the new value. */
   readonly value?: Uint8Array | undefined;
-  /** When the value expires, in milliseconds since the epoch. Only patches and writes of registers report it. */
+  /** When the value expires, in milliseconds since the epoch. Only patches and strongly consistent writes report it. */
   readonly expires?: number | undefined;
   /** After a write of a document: the key's new state with all its versions, as a read would return it. */
   readonly after?: ReadResult | undefined;

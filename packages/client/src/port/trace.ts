@@ -23,7 +23,10 @@ import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage
  */
 export const REQUEST_CHANNEL = "kvorum.request";
 
-/** One request. All its events carry the same object, and later events find more fields filled in. */
+/**
+ * The trace of one request. All events of the request carry this same object, with more fields filled in by the later
+ * ones.
+ */
 export interface RequestTrace {
   readonly operation:
     | "get"

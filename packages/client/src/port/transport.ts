@@ -47,7 +47,7 @@ export interface WorkPage extends Pick<SubscriptionSaid, "restart"> {
   readonly changes: readonly (ChangePage["changes"][number] & { readonly ticket: string })[];
 }
 
-/** Lets a node leave the results out of a page, and tell only their number. */
+/** With `isCount`, a node may leave the items out of a page, and return only their number. */
 export interface Counting {
   readonly isCount?: boolean | undefined;
 }
@@ -69,7 +69,9 @@ export interface RangeQuery extends PageQuery, Counting, Pick<ReadOptions, "r"> 
 export type FindQuery = Omit<NodeFindQuery, "bucket" | "bytesMax"> & Counting;
 
 export interface FindPage {
-  /** Set if the node has left the items out. */
+  /**
+   * The number of items in this page. It is set only if the query had `isCount`, and the node has left the items out.
+   */
   readonly count?: number;
   readonly items: readonly (ItemKey & { readonly read: ReadResult; readonly cursor: string })[];
   readonly cursor: string | null;
@@ -81,7 +83,9 @@ export interface EntryPage {
 }
 
 export interface RangePage {
-  /** Set if the node has left the items out. */
+  /**
+   * The number of items in this page. It is set only if the query had `isCount`, and the node has left the items out.
+   */
   readonly count?: number;
   readonly items: readonly { readonly sort: string; readonly read: ReadResult }[];
   readonly cursor: string | null;
@@ -94,20 +98,24 @@ export interface RangePage {
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */
   readonly cluster: string;
-  /** The user of the client's grant, if it has one. */
+  /** If the client authenticates with a grant, which an application signs for one of its users: that user. */
   readonly user?: string | undefined;
   readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
   readonly state: ClientState;
-  /** Whether the client has a token function. If so, an `unauthorized` or `forbidden` error may be temporary. */
+  /**
+   * Whether the client gets its token by calling a function of the program. If so, an `unauthorized` or `forbidden`
+   * error may be temporary, because the function may return a new token.
+   */
   readonly hasTokenFunction?: boolean | undefined;
   /** The timeout for calls if neither the call nor the client sets one. It grows on a connection with high latency. */
   readonly defaultTimeoutMs: number;
   /**
-   * Checks the size of a value without sending it. Updates that share one write need this, because only the last one's
-   * value is sent. `heldBytes` is the size of the document that the value replaces, which may already exceed the limit.
-   * @throws ValidationError if a put would be rejected for its size.
+   * Checks the size of a value without sending it. This is needed if several updates are combined into one write,
+   * because only the last update's value is sent. `heldBytes` is the size of the stored document that the value
+   * replaces, which may already exceed the limit.
+   * @throws ValidationError if a put of the value would be rejected for its size.
    */
   checkSize(value: Uint8Array, heldBytes?: number): void;
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
@@ -116,7 +124,7 @@ export interface Transport {
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
   /** Waits for the next page of changes. No transport retries this request, so the caller must. */
   watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
-  /** Sends a request of a subscription's worker. The caller must retry it too. */
+  /** Sends a request of a subscription's worker. No transport retries this request, so the caller must. */
   subscription(request: SubscriptionRequest, options: CallOptions): Promise<WorkPage>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
@@ -125,7 +133,7 @@ export interface Transport {
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig>;
-  /** Deletes a bucket, and resolves with the default settings, which it has from then on. */
+  /** Deletes a bucket. Resolves with the default settings, which apply to the bucket's name from then on. */
   deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig>;
   /** Resolves when all resources are released. Calls that still wait reject. */
   close(): Promise<void>;

@@ -70,7 +70,10 @@ export interface DeleteOptions extends WriteOptions {
 }
 
 export interface PutOptions extends Omit<WriteOptions, "context"> {
-  /** Fails with `exists` if a quorum read sees a value. Two concurrent calls may both succeed, and their values become siblings. */
+  /**
+   * With `true`, the put fails with the code `exists` if a quorum read sees a value. Two concurrent calls may both
+   * succeed, and their values then become siblings.
+   */
   readonly ifAbsent?: boolean | undefined;
   /** Seconds until the value expires on all replicas; 0: never. Default: the bucket's configuration in the cluster. */
   readonly ttl?: Duration | undefined;
@@ -85,12 +88,15 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
 }
 
 /**
- * The merge rules and indexes that the program needs. The first call adds those that the bucket lacks, and never
- * changes or removes any. A majority of the nodes and the `configure` permission are needed only if something is
- * missing. `Index` is the type of the index names.
+ * The merge rules and indexes that the program needs. The first call through the bucket object adds those that the
+ * bucket lacks, and never changes or removes any. A majority of the nodes and the `configure` permission are needed
+ * only if something is missing. `Index` is the type of the index names.
  */
 export interface BucketModel<Index extends string = string> {
-  /** Merge rules by path, such as `{ "/stock": "sum" }`. If the bucket has another rule for a path, that one applies, and the client warns. */
+  /**
+   * Merge rules by path, such as `{ "/stock": "sum" }`. If the bucket already has a different rule for a path, the
+   * bucket's rule applies, and the client warns.
+   */
   readonly merge?: MergeRules | undefined;
   /**
    * Secondary indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has an index of that name with

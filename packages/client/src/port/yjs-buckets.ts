@@ -1,4 +1,7 @@
-/** Warns a program that deletes a Yjs document's key, which leaves the document as it is (I1504). */
+/**
+ * Warns a program that calls `delete` on the key of a Yjs document. That does not delete the document, for which the
+ * program must call `deleteDoc` (I1504).
+ */
 import { warn } from "#platform";
 import { hasSort, shownKey, type Key } from "../base/key.js";
 
