@@ -27,7 +27,9 @@ export function errorAt(place: string, error: unknown, timeoutMs?: number): unkn
   return told;
 }
 
-/** Awaits `work`, and passes its error through {@link errorAt}. */
+/**
+ * Awaits `work`. If it rejects, {@link errorAt} prefixes the error's message with `place`, such as the bucket and key.
+ */
 export async function at<T>(place: string, work: Promise<T>): Promise<T> {
   try {
     return await work;

@@ -101,7 +101,7 @@ export class KvorumError extends Error {
 export class QuorumNotMetError extends KvorumError {
   override readonly name = "QuorumNotMetError";
 
-  /** `needed` and `received` count responses from different replicas. */
+  /** `needed` is the number of replicas that had to respond, and `received` the number that did. */
   constructor(
     message: string,
     readonly needed: number,
@@ -148,7 +148,7 @@ export class TimeoutError extends KvorumError {
    */
   constructor(
     wait: Wait | (string & {}),
-    /** Timeout of the whole call. */
+    /** The timeout of the whole call, in milliseconds. */
     readonly timeoutMs: number,
     details: KvorumErrorDetails = {},
   ) {
@@ -193,7 +193,7 @@ export interface KeyTrouble<T> {
   readonly key: string;
   /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
-  /** All versions that were read. */
+  /** All versions that the read of the key returned. */
   readonly siblings: readonly Sibling<T>[];
   /** The causal context of `siblings`. A `put` with it replaces exactly those versions. */
   readonly context: string;
@@ -296,7 +296,10 @@ const advice: Partial<Record<FailureCode, string>> = {
   exists: "`ifAbsent` allows only creating it",
 };
 
-/** Converts a node's error. Codes without a class of their own become a plain {@link KvorumError}. */
+/**
+ * Converts a node's error response into one of this client's errors. A code without a class of its own becomes a plain
+ * {@link KvorumError}.
+ */
 export function errorOf(failure: Failure): KvorumError {
   const { code, effect, trace } = failure;
   const words = advice[code];

@@ -46,7 +46,10 @@ export function nameOf(bucket: string, named: Key): string {
   return sort === "" ? `${bucket}/${key}` : `${bucket} ${JSON.stringify(String(key))}${sort}`;
 }
 
-/** Like `nameOf`, but it includes the cluster's ID. It is for maps that all clients of a process share. */
+/**
+ * Returns a string that uniquely identifies a key or an item among all clusters and buckets. It is for maps that all
+ * clients of a process share, since those clients may be connected to different clusters.
+ */
 export function clusterKeyOf(
   bucket: { readonly name: string; readonly transport: { readonly cluster: string } },
   named: Key,
@@ -55,8 +58,9 @@ export function clusterKeyOf(
 }
 
 /**
- * Whether a key has an explicit sort key, even an empty one. `"k"` and `{ key: "k", sort: "" }` have the same `nameOf`,
- * but a bucket that is not ordered rejects the second. So updates that differ in this must not share a request.
+ * Whether a key has an explicit sort key, even an empty one. In an ordered bucket, `"k"` and `{ key: "k", sort: "" }`
+ * are the same item, but a bucket that is not ordered rejects the second. So updates that differ in this must not be
+ * combined into one request.
  */
 export function hasSort(key: Key): boolean {
   return typeof key !== "string" && itemKeyOf(key).sort !== undefined;

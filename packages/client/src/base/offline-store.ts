@@ -17,8 +17,8 @@ export interface OfflineStore {
 }
 
 /**
- * The name of an optional method by which the client closes the stores of this package. It is a symbol, so that the
- * client never calls the `close` of a store that the program has written.
+ * The name of an optional method by which the client closes the offline stores that this package provides. It is a
+ * symbol and not `close`, so that the client never calls such a method on a store that the program has written.
  */
 export const RELEASE: unique symbol = Symbol.for("kvorum.offline.release");
 
@@ -38,9 +38,15 @@ export interface OwnStore extends OfflineStore {
    * `get` for each key.
    */
   [ENTRIES]?(prefix: string): Promise<readonly Entry[]>;
-  /** Has `listener` called when the system has removed all keys, as a browser does if it runs short of space. */
+  /**
+   * Registers a `listener` that is called when the system has removed all keys, as a browser does if it runs short of
+   * space.
+   */
   [ON_CLEARED]?(listener: () => void): void;
-  /** Called when no client of this process uses the store any more. A later call of any other method opens it again. */
+  /**
+   * Closes the store. It is called when no client of this process uses the store any more. A later call of any other
+   * method opens the store again.
+   */
   [RELEASE]?(): Promise<void>;
 }
 

@@ -2,7 +2,10 @@
 import type { Primitives, TextCodec } from "@kvorum/core/client";
 import { base64url, loadHash64, randomUUID, sha256, utf8 } from "#platform";
 
-/** Up to this length, a JavaScript loop over ASCII is faster than calling the native decoder (measured). */
+/**
+ * Up to this many characters, encoding or decoding ASCII in a JavaScript loop is faster than calling the native
+ * `TextEncoder` or `TextDecoder` (measured).
+ */
 const SHORT_TEXT = 24;
 const KEYED_HASH_BYTES = 16;
 /** A reused buffer for the input of `keyedHash`. It fits the usual inputs, which are contexts and idempotency keys. */
@@ -53,7 +56,10 @@ function isAsciiAt(source: Uint8Array, start: number, text: string): boolean {
   return true;
 }
 
-/** SHA-256 of key, bytes, key. With the key on both sides and only 16 of 32 bytes published, an attacker cannot extend a known hash. */
+/**
+ * Returns the first 16 bytes of the SHA-256 of `key`, `bytes` and `key` again, concatenated. Having the key at both
+ * ends, and returning only half of the hash, prevents length extension attacks.
+ */
 export function keyedHash(key: Uint8Array, bytes: Uint8Array): Uint8Array {
   const size = key.length * 2 + bytes.length;
   const joined = size <= hashed.length ? hashed.subarray(0, size) : new Uint8Array(size);

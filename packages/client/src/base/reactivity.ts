@@ -14,6 +14,7 @@ export function markRaw({ prototype }: { readonly prototype: object }): void {
  */
 export function toRaw(value: object): object {
   const raw: unknown = Reflect.get(value, "__v_raw");
-  // An own property `__v_raw` is only a field of the document, and not the sign of a proxy.
+  // A proxy of Vue returns `__v_raw` without having such a property. If the object has it as its own property, it is
+  // just a field of the user's document.
   return typeof raw === "object" && raw !== null && !Object.hasOwn(value, "__v_raw") ? toRaw(raw) : value;
 }

@@ -1,6 +1,7 @@
 /**
- * A map that remembers only the entries that were set last: at least half of `most`. It has two generations: when the younger one is
- * full, it replaces the older one, which is forgotten as a whole. For small values; large ones belong in merging/memory.ts.
+ * A map of bounded size that forgets its older entries. It holds at most `most` entries, and always has the `most / 2`
+ * that were set last. It has two generations: when the younger one is full, it replaces the older one, which is dropped
+ * as a whole. It does not count bytes, so large values belong in values/merging/memory.ts.
  */
 export class Recent<V> {
   #young = new Map<string, V>();

@@ -6,15 +6,15 @@ const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
 
 /**
- * The longest pause before a retry, after an error that is not an outage, such as a sign-out. Such errors tend to last,
- * so the pause may grow longer than `PAUSE_MAX_MS`.
+ * The longest pause before a retry, after an error that does not come from an outage, such as `unauthorized` after the
+ * user has signed out. Such errors tend to last, so this is longer than the limit for outages, `PAUSE_MAX_MS`.
  */
 const REFUSED_PAUSE_MAX_MS = 4_000;
 
 /**
- * For how long a write with an unknown outcome may be retried. The cluster keeps its deduplication record for ten
- * minutes, and would apply a later retry a second time. The other five minutes are a margin for the last attempt
- * (I1252).
+ * For how long after its first attempt a write with an unknown outcome may be retried. The cluster keeps the write's
+ * deduplication record for ten minutes, and would apply a later retry a second time. The limit is only five minutes, to
+ * leave the last attempt time to arrive (I1252).
  */
 export const REPEAT_MAX_MS = 5 * 60_000;
 
@@ -59,10 +59,10 @@ export function isTemporary(error: unknown): error is KvorumError {
 }
 
 /**
- * Whether `live` and `watch` keep retrying after an error, instead of ending (I1255). They retry during outages,
- * and after `unauthorized` if a token function may provide a valid token again. `forbidden` and `bad-value` are retried
- * only if the query has worked before (`hasWorked`), because from the start they indicate a mistake in the program.
- * `forbidden` also needs a token function.
+ * Whether `live` and `watch` keep retrying after an error, instead of ending (I1255). They retry during outages, and
+ * after `unauthorized` if the client has a token function, which may provide a valid token again. `forbidden` and
+ * `bad-value` are retried only if the query has worked before (`hasWorked`), because on the first attempt they indicate
+ * a mistake in the program. `forbidden` is also retried only with a token function.
  */
 export function isOutlasted(error: unknown, hasTokenFunction = false, hasWorked = false): error is KvorumError {
   if (!(error instanceof KvorumError)) return false;

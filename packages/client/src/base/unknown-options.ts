@@ -2,7 +2,10 @@
 import { closest } from "@kvorum/core/checks";
 import { ValidationError } from "./errors.js";
 
-/** Patterns for the option names of other stores, each with the option of ours that a message suggests instead. */
+/**
+ * Patterns for the names that options have in other stores, each with the Kvorum option that an error message suggests
+ * instead.
+ */
 const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(expir|ttl|timetolive|lifetime|maxage|[ep]x$)/i, "ttl"],
   [/^(timeout|deadline)/i, "timeout"],
@@ -27,7 +30,8 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Rejects each option that is not in `list` or in `harmless`. `adviceFor` gives the end of the message.
+ * Rejects each option that is neither in `list`, the options that `call` supports, nor in `harmless`, those that it may
+ * ignore. `adviceFor` returns the advice with which the error message ends.
  * @throws ValidationError
  */
 export function refuseUnlisted(

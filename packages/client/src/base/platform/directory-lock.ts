@@ -1,7 +1,7 @@
 /**
- * A lock on a directory that the system releases when its process ends, also between containers that share the
- * directory. Node.js cannot lock files, so the holder listens on a Unix socket there. A socket on which nobody listens was
- * left by a crash.
+ * A lock on a directory, which the operating system releases when the holder's process ends. It also works between
+ * containers that share the directory. Node.js cannot lock files, so the holder listens on a Unix socket in the
+ * directory. A socket file on which nobody listens was left by a crash, and does not count as a lock.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -14,16 +14,21 @@ export type Unlock = () => Promise<void>;
 
 const SOCKET = /^kvorum\.[0-9a-f]{12}\.lock$/;
 
-/** Undefined if another process has the lock. If two ask at the same moment, both may be refused. */
+/**
+ * Locks the directory, and returns the function that unlocks it. Returns undefined if another process holds the lock.
+ * If two processes try at the same moment, both may be refused.
+ */
 export async function lockDirectory(directory: string): Promise<Unlock | undefined> {
   if (process.platform === "win32") return lockByPipe(directory);
   const id = randomBytes(6).toString("hex");
   const own = `kvorum.${id}.lock`;
-  // A socket's path may have only about 100 bytes.
+  // The path of a Unix socket may have only about 100 bytes, so reach the directory through a symlink with a short
+  // path.
   const short = join(tmpdir(), `kvorum.${id}`);
   await symlink(directory, short);
   try {
-    // The socket gets its name only when it listens, so that no other process takes it for a dead one.
+    // Listen under a temporary name, and rename the socket afterwards. Otherwise another process could find the file
+    // before this one listens on it, and remove it as the leftover of a crash.
     const server = await listen(join(short, `${own}.new`));
     const unlock = async (): Promise<void> => {
       server.close();
@@ -41,7 +46,10 @@ export async function lockDirectory(directory: string): Promise<Unlock | undefin
   }
 }
 
-/** Windows has named pipes instead, of which only one process can have each. */
+/**
+ * Locks a directory on Windows, by listening on a named pipe whose name is derived from the directory's path. Only one
+ * process can listen on a given pipe. Returns undefined if another process does.
+ */
 async function lockByPipe(directory: string): Promise<Unlock | undefined> {
   const name = createHash("sha256").update(directory.toLowerCase()).digest("hex");
   const server = await listen(`\\\\.\\pipe\\kvorum-${name}`).catch((error: NodeJS.ErrnoException) => {
@@ -52,12 +60,17 @@ async function lockByPipe(directory: string): Promise<Unlock | undefined> {
 
 async function listen(path: string): Promise<Server> {
   const server = createServer((socket) => socket.destroy()).unref();
-  // In a worker of the `cluster` module, the primary process would otherwise hold the socket.
+  // Without `exclusive`, a worker of Node's `cluster` module would let its primary process own the socket, and the lock
+  // would not end with the worker.
   await once(server.listen({ path, exclusive: true }), "listening");
   return server;
 }
 
-/** Any other error than these two may come from a holder, such as one that is another user or is too busy. */
+/**
+ * Whether a process may be listening on this socket, and so may hold the lock. Only `ECONNREFUSED` and `ENOENT` prove
+ * that none is. Any other error can occur although the lock is held, for example if its holder runs as another user, or
+ * is too busy to accept connections.
+ */
 async function isListening(path: string): Promise<boolean> {
   const socket = connect(path);
   try {

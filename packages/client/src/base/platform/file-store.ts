@@ -1,16 +1,22 @@
-/** A store on files, for Node.js: one file for each key, in one directory, which one process uses at a time. It touches no other file there. */
+/**
+ * An offline store for Node.js, with one file for each key in one directory. Only one process can use the directory at
+ * a time. The store leaves other files in that directory alone.
+ */
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { RELEASE, type OfflineStore, type OwnStore } from "../offline-store.js";
 import { lockDirectory, type Unlock } from "./directory-lock.js";
 
-/** The name of a key's file, and that of a file which is still being written. */
+/**
+ * `OF_KEY` matches the name of a file that holds a key's value, and `PARTIAL` that of a file which is still being
+ * written.
+ */
 const OF_KEY = /^kvorum[a-z0-9_-]*$/;
 const PARTIAL = /^kvorum[a-z0-9_-]*\.\d+\.partial$/;
 
 /**
- * The stores by their directory. Clients of one directory must get the same object, because that is how they come to
- * share their locks.
+ * The offline stores by their directory. Clients that use the same directory must get the same store object, because
+ * the clients of a process share their locks by that object's identity.
  */
 const stores = new Map<string, OfflineStore>();
 
@@ -69,7 +75,7 @@ function storeAt(directory: string): OwnStore {
   };
 }
 
-/** Claims the directory for this process, and removes the writes that a crash has interrupted. */
+/** Locks the directory for this process, and removes the partly written files that a crash has left. */
 async function take(directory: string): Promise<Unlock> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const unlock = await lockDirectory(directory);
@@ -81,8 +87,8 @@ async function take(directory: string): Promise<Unlock> {
 }
 
 /**
- * Calls fsync on the directory, so that a file's creation or removal is durable. Windows cannot open a directory for
- * that.
+ * Calls fsync on the directory, so that a file's creation or removal is durable. It does nothing on Windows, which
+ * cannot open a directory for fsync.
  */
 async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === "win32") return;

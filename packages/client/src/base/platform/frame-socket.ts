@@ -1,4 +1,7 @@
-/** What a connection needs of its socket. Node's sockets fit as they are, and url-socket.ts gives a WebSocket this shape. */
+/**
+ * The interface that a connection needs from its socket. Node's sockets implement it as they are, and url-socket.ts
+ * adapts a WebSocket to it.
+ */
 
 export interface SocketError extends Error {
   readonly code?: string | undefined;
@@ -18,7 +21,10 @@ export interface FrameSocket {
   write(bytes: Uint8Array, written: (error?: Error | null) => void): unknown;
   end(): unknown;
   destroy(): unknown;
-  /** Stops reading, until `resume` is called. Only the serving side of a connection needs these two methods. */
+  /**
+   * Stops reading, until `resume` is called. `pause` and `resume` are optional, because only the server's side of a
+   * connection needs them.
+   */
   pause?(): unknown;
   resume?(): unknown;
 }

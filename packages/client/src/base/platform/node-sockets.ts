@@ -22,7 +22,8 @@ export async function peerSockets(tls: TlsOptions | undefined, hasToken: boolean
   const secure = tls && secureContextOf(tls, hasToken);
   return (target) => {
     const socket = dial(target, secure).unref();
-    // Call `unref` again once the socket is connected, because Node may have switched it to another handle.
+    // Call `unref` again once the socket is connected, because Node may have replaced its underlying handle while
+    // connecting, and the new handle would keep the process alive.
     return socket.once("connect", () => socket.unref());
   };
 }

@@ -1,6 +1,7 @@
 /**
- * `#platform` for Node.js, Bun and Deno: all that the client takes from Node's own modules and globals. web.ts has the same exports for
- * pages and edge workers, and `imports` in package.json chooses between them.
+ * The module `#platform` for Node.js, Bun and Deno: everything that the client takes from Node's own modules and
+ * globals. web.ts has the same exports for browsers and edge workers, and `imports` in package.json chooses between the
+ * two.
  */
 import * as crypto from "node:crypto";
 import { tracingChannel } from "node:diagnostics_channel";
@@ -30,7 +31,7 @@ export const realTime = {
   setImmediate,
 };
 
-/** Calls `run` when the sockets that are ready have been read. */
+/** Calls `run` in a later phase of the event loop, after the sockets that have data ready have been read. */
 export function nextTurn(run: () => void): void {
   realTime.setImmediate(run);
 }
@@ -55,8 +56,8 @@ function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
 }
 
 /**
- * A scratch buffer for `base64url`. V8 stores small typed arrays inside its heap, and reading one's `buffer` property
- * moves it out. Copying the bytes here costs less.
+ * A scratch buffer for `base64url`, which needs its input as a `Buffer`. Wrapping a small typed array would read its
+ * `buffer` property, which makes V8 move the array out of its heap. Copying the bytes into this buffer costs less.
  */
 const room = Buffer.alloc(256);
 
@@ -76,8 +77,9 @@ export function fromBase64url(text: string): Uint8Array {
 }
 
 /**
- * Returns the first `length` bytes of the SHA-256 of `bytes`. `crypto.hash` costs a fifth of creating a hash object.
- * Getting its result as a string costs a third of getting a Buffer, whose memory is outside V8's heap.
+ * Returns the first `length` bytes of the SHA-256 of `bytes`. It uses `crypto.hash`, which costs a fifth as much as
+ * creating a hash object. It asks for the result as a string, which costs a third as much as a Buffer, whose memory is
+ * outside V8's heap.
  */
 export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   const text = crypto.hash("sha256", bytes, "binary");
@@ -108,12 +110,12 @@ export async function loadHash64(): Promise<Hash64> {
   };
 }
 
-/** Any value as text, with nothing left out. */
+/** Prints any value as text, with nothing truncated, so that values can be compared by their texts. */
 export function inFull(value: unknown): string {
   return inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity });
 }
 
-/** Publishes on the tracing channel with this name. */
+/** Returns a tracer that publishes on the `diagnostics_channel` tracing channel with this name. */
 export function tracer<Context extends object>(name: string): Tracer<Context> {
   const channel = tracingChannel<Context>(name);
   return {

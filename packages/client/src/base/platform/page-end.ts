@@ -12,8 +12,9 @@ const page = globalThis as Target & { readonly document?: Target & { readonly vi
 let mayEnd = false;
 
 /**
- * Whether the page has just been hidden or is being unloaded. It is true from that event until the next task. It only
- * works while some listener is registered with {@link onPageEnd}, as one is for every client that uses URLs.
+ * Whether the page has just been hidden or is being unloaded. It is true from that event until the event loop's next
+ * task. It only works while some listener is registered with {@link onPageEnd}, which every client that connects to
+ * URLs does.
  */
 export function isPageEnding(): boolean {
   return mayEnd;

@@ -1,6 +1,7 @@
 /**
- * Makes the browser ask for confirmation before the user leaves a page with changes that would be lost. The last save of
- * an unloading page can fail, and Chromium drops one above about 100 kB (I1494).
+ * Makes the browser ask for confirmation before the user leaves a page with changes that would be lost. Saving while
+ * the page unloads is not enough: that request can fail, and Chromium drops it if it is larger than about 100 kB
+ * (I1494).
  */
 
 /**
@@ -8,7 +9,8 @@
  * because some browsers keep a page with such a listener out of their back/forward cache.
  */
 export function pageGuard(): (isAtRisk: boolean) => void {
-  // Deno has the event too, where it would keep the process from ending.
+  // Do nothing outside a web page. Deno has a `beforeunload` event too, and canceling it would keep the process from
+  // exiting.
   if (!("document" in globalThis)) return () => {};
   const page = globalThis as Partial<EventTarget>;
   const ask = (event: Event): void => event.preventDefault();

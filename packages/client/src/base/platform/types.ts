@@ -23,6 +23,6 @@ export interface StandardWebSocket {
   ): void;
   send(bytes: Uint8Array): void;
   close(): void;
-  /** Closes without waiting for the other side. */
+  /** Closes the connection without waiting for the other side to confirm. Browsers' WebSockets lack this method. */
   terminate?(): void;
 }

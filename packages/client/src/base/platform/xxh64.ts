@@ -1,6 +1,7 @@
 /**
- * XXH64 in plain JavaScript. Edge workers may not compile WebAssembly, and neither may pages with a strict content security policy. A client
- * hashes only keys and its own writes, so the lower speed does not matter.
+ * The hash function XXH64 in plain JavaScript, for edge workers and for pages with a strict content security policy,
+ * which may not be allowed to compile WebAssembly. It is slower than WebAssembly, but that does not matter, because a
+ * client hashes only keys and its own writes.
  */
 
 const PRIME_1 = 0x9e3779b185ebca87n;

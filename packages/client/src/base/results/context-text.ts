@@ -1,4 +1,7 @@
-/** A causal context as opaque text, as in the HTTP header `Kvorum-Context`. A program may send it through a form and get it back. */
+/**
+ * Converts causal contexts to and from opaque text, as in the HTTP header `Kvorum-Context`. A program may put that text
+ * into an HTML form, and use it for a write when the form comes back.
+ */
 import { base64url, fromBase64url } from "#platform";
 import { ValidationError } from "../errors.js";
 import { withoutReadName } from "./read-names.js";
@@ -7,7 +10,11 @@ const BASE64URL = /^[A-Za-z0-9_-]*$/;
 
 export const contextText: (context: Uint8Array) => string = base64url;
 
-/** Checks only the form; the cluster checks whether the context belongs to the key. @throws ValidationError if `context` is malformed. */
+/**
+ * Converts a causal context from text to the bytes that are sent to the cluster. It checks only that the text is
+ * base64url, and the cluster checks whether the context belongs to the key.
+ * @throws ValidationError if `context` is malformed.
+ */
 export function contextBytes(context: string): Uint8Array {
   if (typeof context === "string" && BASE64URL.test(context)) return fromBase64url(withoutReadName(context));
   throw new ValidationError(

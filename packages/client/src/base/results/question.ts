@@ -28,7 +28,7 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
     readonly siblings: readonly number[];
     /** When the value was set, in milliseconds since the epoch. */
     readonly timestamp: number;
-    /** With cross-cluster replication: the site at which the value was set. */
+    /** If the cluster replicates with other clusters: the name of the cluster (site) in which the value was set. */
     readonly site?: string;
     /** The `name` of the client that set the value, if it had a name. */
     readonly writer?: string;
@@ -41,7 +41,8 @@ export interface UnmergedPath<Path extends string = string, Value = unknown> {
  * element IDs. Values more than six levels deep have the type `unknown`.
  */
 export type Question<T = unknown> =
-  // Without `infer`, the compiler would not take a `ConflictError<T>` for a `ConflictError<unknown>`.
+  // `infer U` only renames `T`. Without it, the compiler would not accept a `ConflictError<T>` where a
+  // `ConflictError<unknown>` is expected.
   [T] extends [infer U]
     ? unknown extends U
       ? UnmergedPath
@@ -49,8 +50,8 @@ export type Question<T = unknown> =
     : never;
 
 /**
- * The values that resolve conflicts, by path. `undefined` removes what is at the path. The compiler does not check
- * values inside lists and records, because the patterns of their paths overlap.
+ * The values that resolve conflicts, by path. `undefined` removes what is at the path. The compiler does not check the
+ * values for paths inside arrays and `Record` types, because the template types of those paths overlap.
  */
 export type Answers<T = unknown> = {
   readonly [Q in Question<T> as Q["path"]]?: Record<never, never> extends Record<Q["path"], true>

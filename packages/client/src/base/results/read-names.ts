@@ -1,21 +1,27 @@
 /**
- * Gives each read of a document a causal context of its own (decision 109). Two users who read one version get the same
- * token from the cluster, so a random name is put before it. The name identifies the save that is made from that read:
- * the same name again is a resend, and another name is another user. The client and the HTTP API take the name off
- * again, so the cluster's own messages never carry it.
+ * Gives each read of a document a causal context of its own (decision 109). Two users who read the same version get the
+ * same context token from the cluster, so a random prefix, the read's *name*, is put before the token. The name
+ * identifies the save that is based on that read: a second save with the same name is a retry, and one with another
+ * name is a separate edit. The client and the HTTP API remove the name again, so the cluster's own messages never carry
+ * it.
  *
- * A name has 24 characters of base64url, which are 18 whole bytes. The first says what the context stands for.
+ * A name has 24 characters of base64url, which are 18 whole bytes. Its first character, one of `readKinds`, says what
+ * the read has found.
  */
 import { randomUUID } from "#platform";
 
 export const readKinds = {
-  /** A value. */
+  /** The first character of a context whose read has found a value. */
   value: "N",
-  /** The key had no value. The token may cover a tombstone, which can be garbage collected before the save. */
+  /**
+   * The first character of a context whose read has found no value. The context may still cover a tombstone, which can
+   * be garbage collected before the program saves.
+   */
   nothing: "E",
   /**
-   * The result of a save whose differences from its base were applied to a newer document. No stored version has the
-   * caller's value, so the token is still that of the earlier read, and only a `base` can tell what a further save adds.
+   * The first character of a context that a save has returned, if the save's changes were applied to a newer document
+   * than the one that the caller had edited. No stored version then has the caller's value, so the rest of the context
+   * is still that of the earlier read. A further save must pass the option `base`, to show what it changes.
    */
   unstored: "B",
 } as const;
@@ -23,7 +29,10 @@ export const readKinds = {
 export type ReadKind = (typeof readKinds)[keyof typeof readKinds];
 
 export const READ_NAME_CHARS = 24;
-/** Every token begins with `A`, the first bits of its format version. */
+/**
+ * Matches the random prefix that identifies a read, at the start of a context. The cluster's own token may follow it.
+ * That always begins with `A`, which encodes the first bits of its format version.
+ */
 const NAME = /^[NEB][\da-f]{23}(?=A|$)/;
 
 export const CONTEXT_USED =
@@ -39,12 +48,18 @@ export function newReadName(kind: ReadKind): string {
   return kind + uuid.slice(0, 8) + uuid.slice(20, 23) + uuid.slice(24);
 }
 
-/** The name of the read that a context comes from. Undefined if it has none, as in a plain bucket. */
+/**
+ * Returns the random prefix by which a document's context identifies the read that returned it. Undefined if the
+ * context has none, as with a bucket from `kv.bucket`.
+ */
 export function readNameIn(context: unknown): string | undefined {
   return typeof context === "string" ? NAME.exec(context)?.[0] : undefined;
 }
 
-/** Removes the name of the read from a context, which leaves the same text for all reads of one version. */
+/**
+ * Removes the random prefix that identifies one read from a context. What remains is the same for all reads of one
+ * version.
+ */
 export function withoutReadName<C>(context: C): C | string {
   return readNameIn(context) === undefined ? context : (context as string).slice(READ_NAME_CHARS);
 }

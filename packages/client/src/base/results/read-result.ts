@@ -1,6 +1,7 @@
 /**
- * The result of a read: the siblings of a key, decoded on first access, and their context. It refers to the receive buffer, so do not
- * keep it for long. Values taken out of it are copies.
+ * The result of a read: the siblings of a key, which are decoded on first access, and their causal context. A result
+ * refers to the connection's receive buffer, and keeps all of that in memory, so do not hold on to it for long. The
+ * values that are taken out of it are copies.
  */
 import {
   clockJson,
@@ -39,7 +40,10 @@ export interface QuorumReport {
   readonly fallbacks: number;
 }
 
-/** A version as bytes. Each field is decoded on first access, because most programs use only the value. */
+/**
+ * One version of a key, with its value as bytes. Its fields are computed only when they are accessed, because most
+ * programs use only the value.
+ */
 export class RawSibling implements Sibling<Uint8Array> {
   #value: Uint8Array | undefined;
 
@@ -50,7 +54,10 @@ export class RawSibling implements Sibling<Uint8Array> {
     return (this.#value ??= this.stored.value.slice());
   }
 
-  /** The bytes inside the receive buffer. Use them immediately; do not keep or modify them. */
+  /**
+   * The version's value as a view of the connection's receive buffer, without a copy. Use it immediately, and do not
+   * keep or modify it.
+   */
   get received(): Uint8Array {
     return this.stored.value;
   }
@@ -96,7 +103,10 @@ export class ReadResult {
     this.#answer = answer;
   }
 
-  /** Covers all versions that were read, deleted ones too. Empty if the key was never written. */
+  /**
+   * The read's causal context. It covers all versions that were read, including tombstones, and is empty if the key was
+   * never written.
+   */
   get context(): Uint8Array {
     return (this.#context ??= this.#answer.context.slice());
   }
@@ -106,7 +116,7 @@ export class ReadResult {
     return (this.#contextText ??= contextText(this.#answer.context));
   }
 
-  /** The value's version, if the key is a register and has a value. */
+  /** The value's version, if the key is in a strongly consistent bucket and has a value. */
   get version(): string | undefined {
     return this.#answer.version;
   }
@@ -147,15 +157,15 @@ export class ReadResult {
   }
 
   /**
-   * The deletes that conflict with the current versions: each has removed a value that a concurrent writer had read and
-   * then updated.
+   * The tombstones that conflict with the current versions. Each comes from a delete of a value that another writer had
+   * read, and has updated concurrently.
    */
   get deletes(): readonly StoredSibling[] {
     if (!this.#isDecoded) this.#decode();
     return this.#deletes;
   }
 
-  /** Whether the key was deleted, and the cluster still remembers that. */
+  /** Whether the key's state contains a tombstone, that is, a delete that the cluster has not garbage collected yet. */
   get hasTombstone(): boolean {
     const { body } = this.#answer;
     return body.length > 0 && decodeState(new Reader(this.#text, body)).siblings.some(({ deleted }) => deleted);
@@ -175,8 +185,8 @@ export class ReadResult {
   }
 
   /**
-   * Builds a result from an encoded state that was cached or stored. The result has `contextText`, but its `context` is
-   * empty.
+   * Builds a read's result from the encoded state of a key (`body`) that was cached or stored. The result has the
+   * causal context only as text, in `contextText`. Its `context`, the same in bytes, is empty.
    */
   static of(
     text: TextCodec,
@@ -192,9 +202,9 @@ export class ReadResult {
   }
 
   /**
-   * Returns this result with `value` as the value of its only version, if that is empty. After a write of a document
-   * with `READ_ON_REQUEST`, the member may leave the written value out of its response, because the client already has
-   * it.
+   * Puts a value back that a member has left out of its response. If this result has a single version, whose value is
+   * empty, it returns a result in which that version has `value`. A member may leave the value out after a write of a
+   * document with `READ_ON_REQUEST`, because the client already has it.
    */
   withValue(value: Uint8Array): ReadResult {
     const state = this.body.length === 0 ? undefined : decodeState(new Reader(this.#text, this.body));
@@ -205,7 +215,7 @@ export class ReadResult {
     return new ReadResult(this.#text, { ...this.#answer, body: writer.view() });
   }
 
-  /** The encoded state inside the receive buffer. Copy it to keep it. */
+  /** The key's encoded state, as a view of the connection's receive buffer. Copy it if you need it for long. */
   get body(): Uint8Array {
     return this.#answer.body;
   }
@@ -221,8 +231,8 @@ export class ReadResult {
     if (body.length > 0) {
       const state = decodeState(new Reader(this.#text, body));
       this.#vector = state.vector;
-      // The member has already removed expired versions from its response, so the clock of this process does not
-      // matter.
+      // Expiry is not checked here. The member has already removed expired versions from its response, so the clock of
+      // this process does not matter.
       this.#versions = withWriters(valued(state), this.#answer.merging);
       if (this.#versions.length < state.siblings.length)
         this.#deletes = withWriters(racedAmong(versionsOf(state)), this.#answer.merging);

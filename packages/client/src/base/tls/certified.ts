@@ -49,7 +49,10 @@ export function certifiedBy(socket: object): Certified | undefined {
   return namedIn(socket.getPeerCertificate().subjectaltname);
 }
 
-/** Why TLS has refused the certificate that the other side has shown; undefined if that is valid, or if there is none. */
+/**
+ * Returns the reason for which TLS has rejected the other side's certificate. Undefined if the certificate is valid, or
+ * if the other side has presented none.
+ */
 export function distrustOf(socket: object): string | undefined {
   if (!isSecure(socket) || socket.authorized || socket.getPeerCertificate()?.raw === undefined) return undefined;
   const code = String(socket.authorizationError);

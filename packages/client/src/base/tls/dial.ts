@@ -5,8 +5,8 @@ import { namedIn } from "./certified.js";
 
 /**
  * Opens a socket to a member's peer port. `secure` has the certificate authority that signed the members' certificates,
- * and this side's own certificate if it has one. With it, nothing is sent before the other side has shown a member's
- * certificate. Without it, the connection has no TLS.
+ * and this side's own certificate if it has one. If `secure` is given, nothing is sent before the other side has
+ * presented a member's certificate. Otherwise the connection has no TLS.
  */
 export function dial(target: { readonly host: string; readonly port: number }, secure?: SecureContext): Socket {
   const keepAliveInitialDelay = 10_000;

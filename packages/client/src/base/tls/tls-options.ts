@@ -8,8 +8,8 @@ export interface TlsOptions {
   /** The certificate of the certificate authority that has signed the nodes' certificates: the contents of `ca.crt`. */
   readonly ca: string | Uint8Array;
   /**
-   * This client's own certificate: the contents of `tls.crt`. With it and its `key` (`tls.key`), the client needs no
-   * token.
+   * This client's own certificate: the contents of the file `tls.crt`. If it is given together with `key`, the contents
+   * of the file `tls.key`, the client needs no token.
    */
   readonly cert?: string | Uint8Array | undefined;
   readonly key?: string | Uint8Array | undefined;

@@ -1,6 +1,7 @@
 /**
- * Ends the waits of a call when the caller aborts it or the client is closed. All calls that share a signal share one listener: Node
- * warns of a memory leak at more than ten, and a batch would add one for each key.
+ * Ends the waits of a call when the caller aborts it or the client is closed. All calls that share a signal share one
+ * listener on it, because Node warns of a memory leak if a signal has more than ten listeners, and a batch would add
+ * one for each key.
  */
 import { ClosedError, type KvorumErrorDetails } from "../errors.js";
 import { wakeAfter } from "./time.js";

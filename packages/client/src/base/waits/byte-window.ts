@@ -6,8 +6,8 @@ interface Waiting {
 }
 
 /**
- * Rounds a size up to whole bytes. With fractions, rounding errors could keep the window's total from returning to 0,
- * and a value that needs the whole window would wait forever.
+ * Calls `bytes`, and rounds that size up to a whole number. With fractions, rounding errors could keep the count of
+ * bytes in flight from returning to 0, and a value that must wait until nothing else is in flight would wait forever.
  */
 const whole = (bytes: () => number): number => Math.ceil(bytes());
 
@@ -18,8 +18,8 @@ export class ByteWindow {
   constructor(readonly bytesMax: number) {}
 
   /**
-   * Waits until there is room for `bytes()` and returns that number; pass it to `leave` afterwards. A value larger than the window is
-   * admitted when it is alone.
+   * Waits until `bytes()` more bytes fit within the limit `bytesMax`, reserves them, and returns their number. Pass
+   * that to `leave` afterwards. A value larger than the limit is admitted once nothing else is in flight.
    */
   enter(bytes: () => number): number | Promise<number> {
     const wanted = whole(bytes);

@@ -10,13 +10,15 @@ import { onEnd, type CallEnds } from "./aborts.js";
 import { now, timeOutAfter } from "./time.js";
 
 /**
- * Requests that continue a call, such as the write of an update, may exceed the limit by this fraction. All regular
- * slots may be held by requests that wait for owners which are down.
+ * Requests that continue a call, such as the write of an update, may exceed the client's limit on requests in flight by
+ * this fraction. They need this reserve because all regular slots may be held by requests that wait for owners which
+ * are down.
  */
 const RESERVE = 1 / 8;
 /**
- * A queued request counts as late in this last fraction of its timeout, but for no more than the last `LATE_MAX_MS`.
- * Under sustained overload, late requests are rejected instead of sent.
+ * A request in the client's queue counts as late once only this fraction of its timeout is left, and at most
+ * `LATE_MAX_MS`. Under sustained overload, late requests are rejected instead of sent, because they would time out
+ * anyway.
  */
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
@@ -26,7 +28,10 @@ const LATE_MAX_MS = 1_000;
  * that grows with its length.
  */
 interface Waiting {
-  /** Lets the request run. It is undefined once the request has stopped waiting. */
+  /**
+   * Called when a slot is free for this request. It is undefined once the request has stopped waiting, as after a
+   * timeout.
+   */
   admit?: (() => void) | undefined;
   next?: Waiting;
 }
@@ -35,7 +40,7 @@ class Queue {
   /** The entry just before the first waiting request. It is a placeholder, or the entry that was admitted last. */
   head: Waiting = {};
   tail = this.head;
-  /** The deadline of the request that was queued last. */
+  /** The deadline of the request that was queued last, in milliseconds on the clock of `now()`. */
   endMs = 0;
 
   constructor(readonly runningMax: number) {}
@@ -50,7 +55,10 @@ export class CallWindow {
     this.#queues = [new Queue(callsMax * (1 + RESERVE)), new Queue(callsMax)];
   }
 
-  /** Takes a slot if one is free, and returns whether it did. If so, call {@link leave} when the request has ended. */
+  /**
+   * Takes one of the slots for requests in flight if one is free, and returns whether it did. If so, call {@link leave}
+   * when the request has ended. `isNextStep` says that the request continues a call, and so may use the reserved slots.
+   */
   tryEnter(isNextStep?: boolean): boolean {
     if (this.#running >= this.#queues[isNextStep ? 0 : 1].runningMax) return false;
     this.#running++;

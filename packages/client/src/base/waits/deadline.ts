@@ -11,8 +11,8 @@ const SHARED_MARGIN_MS = 50;
 export class Deadline {
   readonly endMs: number;
   /**
-   * Whether the timeout is the default, and was not set by the program. A request may then exceed it for as long as a
-   * large value is in transit.
+   * Whether the timeout is the default, and was not set by the program. A request may then exceed the timeout for as
+   * long as a large value is in transit.
    */
   mayGrow = false;
 
@@ -68,9 +68,9 @@ export class Deadline {
   }
 
   /**
-   * Derives the deadline for a request that several calls wait for. The signal of this call does not abort it; only the
-   * given `signal` does. It ends a little earlier than this deadline, so that the calls get the cluster's reason for a
-   * failure, instead of their own timeout.
+   * Derives the deadline for a request whose result several calls wait for. The signal of this call does not abort that
+   * request; only the given `signal` does. The new deadline is a little earlier than this one, so that the waiting
+   * calls get the cluster's reason for a failure, instead of their own timeout.
    */
   shared(signal?: AbortSignal): Deadline {
     const marginMs = Math.min(SHARED_MARGIN_MS, this.timeoutMs / 10);

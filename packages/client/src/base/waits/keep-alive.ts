@@ -6,8 +6,8 @@
 import { realTime } from "#platform";
 
 /**
- * How often the timer checks whether a call is still pending. The process may stay alive for this long after the last
- * response.
+ * How often the timer that keeps the process alive checks whether a call is still pending. The process may stay alive
+ * for this long after the last response.
  */
 const LOOK_MS = 20;
 /**
@@ -28,10 +28,13 @@ export function unref(timer: Timer): Timer {
 export class KeepAlive {
   #timer: Timer | undefined;
 
-  /** `isNeeded` tells whether a call still waits. */
+  /** `isNeeded` returns whether a call is still pending, so that the process must stay alive. */
   constructor(readonly isNeeded: () => boolean) {}
 
-  /** Call this when a wait begins. One timer serves all waits. */
+  /**
+   * Keeps the process alive until `isNeeded` returns false. Call it whenever a call begins to wait. All pending calls
+   * share one timer.
+   */
   begin(): void {
     if (IS_PAGE) return;
     const { setInterval } = realTime;

@@ -10,28 +10,35 @@
 import { nextTurn } from "#platform";
 import type { ItemKey } from "../key.js";
 
-/** What one request reads. A list of a whole bucket has no `key`, and a range has no `sort`. */
+/**
+ * What one request reads: a key, an item, or more. A list of a whole bucket has no `key`, and a range query has no
+ * `sort`.
+ */
 export type Read = { readonly bucket: string } & Partial<ItemKey>;
 
 /**
- * For how many rounds of microtasks a task is attributed to a live query's function. There is no event for the end of a
- * task's microtasks, so they are counted. This is enough to list a few hundred items.
+ * After an event loop task has resumed a live query's function, reads are attributed to that function for this many
+ * successive microtasks. There is no event for the end of a task's microtasks, so they are counted. This many are
+ * enough to list a few hundred items.
  */
 const MICROTASKS_MAX = 4_000;
 
-/** The run of a live query's function to which the current task belongs, if any. */
+/** The execution of a live query's function to which the event loop's current task belongs, if any. */
 let current: Run | undefined;
 
 class Run {
   isOver = false;
-  /** The functions that deliver finished requests to the run. They are called together in its next task. */
+  /**
+   * One function for each finished request, which hands its result to the live query's function. They are called
+   * together, in the next event loop task that is attributed to that function.
+   */
   readonly due: (() => void)[] = [];
 
   constructor(readonly onRead: (read: Read) => void) {}
 
   /**
-   * Returns a promise with the outcome of `work`. It settles in a new task that is attributed to this run, so the code
-   * that awaits it is still tracked.
+   * Returns a promise with the outcome of `work`. It settles in a new event loop task, which is attributed to this
+   * execution of the live query's function. So the reads that the function makes after awaiting it are still detected.
    */
   resumeAfter<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve) => {

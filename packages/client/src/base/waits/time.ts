@@ -6,8 +6,8 @@
 import { realTime } from "#platform";
 
 /**
- * When a test's fake time has passed a call's deadline, the call still gets this many real timer ticks of
- * `GRACE_TURN_MS` each, in which it can finish.
+ * When a test's fake time has passed a call's deadline, the call does not time out at once, because it may not have had
+ * a chance to run. It first gets this many real timer ticks, of `GRACE_TURN_MS` each, in which to finish.
  */
 const GRACE_TURNS = 20;
 const GRACE_TURN_MS = 10;
@@ -23,8 +23,8 @@ export function isTimeFaked(): boolean {
 }
 
 /**
- * If the wall clock gains at least this much on the monotonic clock, the machine is assumed to have been suspended. A
- * smaller gain is rounding or a clock correction.
+ * If the wall clock has advanced at least this much more than the monotonic clock between two readings, the machine is
+ * assumed to have been suspended meanwhile. A smaller difference comes from rounding or a clock correction.
  */
 const SLEEP_MIN_MS = 1_000;
 /** The original `Date`, saved before a test can replace it. */
@@ -81,8 +81,8 @@ export class Age {
 }
 
 /**
- * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. In the second case it waits for
- * `graceTurns` more short real timers. The returned function cancels this.
+ * Calls `run` after `ms` of real time, or of a test's fake time if that passes first. If the fake time does, `run` is
+ * delayed by another `graceTurns` real timers of `GRACE_TURN_MS` each. The returned function cancels the call of `run`.
  */
 export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => void {
   const { setTimeout: setReal, clearTimeout: clearReal } = realTime;

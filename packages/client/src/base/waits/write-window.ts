@@ -5,17 +5,26 @@
  */
 import { ByteWindow } from "./byte-window.js";
 
-/** The window's initial size, as a fraction of the full window. It never shrinks below `LEAST_SHARE`. */
+/**
+ * The initial limit on a bulk call's bytes of writes in flight, as a fraction of the largest limit (`bytesMax`). The
+ * limit never shrinks below the fraction `LEAST_SHARE`.
+ */
 const FIRST_SHARE = 1 / 4;
 const LEAST_SHARE = 1 / 8;
-/** A write that takes this much longer than the fastest one so far is assumed to have waited in a member's queue. */
+/**
+ * A write that takes this much longer than the bulk call's fastest write so far is assumed to have waited in a member's
+ * queue, and lowers the limit on bytes in flight.
+ */
 const QUEUED_MS = 500;
 
 export class WriteWindow extends ByteWindow {
   #share = FIRST_SHARE;
   #quickestMs = Infinity;
 
-  /** Runs a write of so many bytes when there is room for it. */
+  /**
+   * Calls `send` for a write of `bytes` bytes, once the limit on bytes in flight allows it. Afterwards it adjusts that
+   * limit by how long the write took.
+   */
   write<T>(bytes: number, send: () => Promise<T>): Promise<T> {
     return this.run(
       () => bytes / this.#share,
@@ -29,8 +38,9 @@ export class WriteWindow extends ByteWindow {
           isQueued = tookMs > this.#quickestMs + QUEUED_MS;
           return result;
         } finally {
-          // A failed write also widens the window. During an outage, each full window of writes takes one timeout, so a
-          // small window would make the call take much longer to fail.
+          // Lower the limit on bytes in flight if the write was queued, and otherwise raise it, even if the write has
+          // failed. During an outage, each set of concurrent writes takes one timeout, so with a low limit the bulk
+          // call would take much longer to fail.
           const change = (isQueued ? -bytes / 2 : bytes) / this.bytesMax;
           this.#share = Math.min(1, Math.max(LEAST_SHARE, this.#share + change));
         }
