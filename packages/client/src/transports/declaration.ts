@@ -1,4 +1,7 @@
-/** The merge rules and indexes that a program declares where it opens a bucket. The first call adds those that the bucket lacks (I1200, decision 90). */
+/**
+ * The merge rules and indexes that a program declares in the options with which it opens a bucket. The first call on
+ * that bucket adds those that the bucket lacks (I1200, decision 90).
+ */
 import {
   bucketChangeProblem,
   indexMismatch,
@@ -19,8 +22,8 @@ import type { BucketModel } from "../port/user-options.js";
 type Model = { readonly [S in keyof BucketModel]-?: NonNullable<BucketModel[S]> };
 
 /**
- * What a call needs from the declared settings: a read needs nothing, a write needs the merge rules, and a find needs
- * its index.
+ * What a call needs of the merge rules and indexes that the program has declared: a read needs nothing, a write needs
+ * the merge rules, and a find needs its index.
  */
 export type Need = "read" | "write" | { readonly index: string };
 
@@ -54,7 +57,8 @@ export class Declarations {
 
   /**
    * Call this after this client has changed or deleted the bucket. Bucket objects that are opened from now on check
-   * their declaration again. After a deletion, existing objects do so too.
+   * again whether the bucket has the merge rules and indexes that they declare. After a deletion, existing objects do
+   * so too.
    */
   forget(bucket: string, isDeleted = false): void {
     this.#byBucket.delete(bucket);
@@ -69,16 +73,24 @@ interface Kind {
 
 export class Declaration extends BucketKinds {
   protected readonly kind = "as declared";
-  /** The settings that were last read; undefined before that, or if the token may not read them. */
+  /**
+   * The bucket's settings as they were last read. Undefined before the first read, or if the token may not read them.
+   */
   #config: BucketConfig | undefined;
   /**
-   * The value of `deletions()`, the number of times that this client has deleted the bucket, when the settings were
-   * last read. It is -1 before that.
+   * How many times this client had deleted the bucket (`deletions()`) when its settings were last read, or -1 before
+   * the first read. If `deletions()` is now higher, the settings must be checked again.
    */
   #life = -1;
-  /** Why the rules and indexes that the bucket lacks were not added. */
+  /**
+   * The error that kept the client from adding the declared rules and indexes that the bucket lacks, such as a missing
+   * permission.
+   */
   #refusal: KvorumError | undefined;
-  /** The declared rules that the bucket contradicts, by the settings that it has last reported. */
+  /**
+   * The declared merge rules for which the bucket applies something else, according to the latest settings that a
+   * response has reported.
+   */
   disputes: readonly Dispute[] = [];
 
   constructor(
@@ -91,8 +103,9 @@ export class Declaration extends BucketKinds {
   }
 
   /**
-   * Whether a call can be sent without {@link prepare}. A read needs that only the first time, so it does not bring
-   * back the settings of a deleted bucket.
+   * Whether a call can be sent without first calling {@link prepare}, which adds the declared rules and indexes to the
+   * bucket. A read needs `prepare` only if it is the first call, so that a read never recreates the settings of a
+   * deleted bucket.
    */
   isReady(need: Need): boolean {
     if (need === "read") return this.#life >= 0;
@@ -117,7 +130,10 @@ export class Declaration extends BucketKinds {
     return need !== "read" && namesIn(partsIn(this.model, this.#config, true), need).length > 0;
   }
 
-  /** Takes note of the bucket's merge settings, which come with responses. An operator may change them at any time. */
+  /**
+   * Compares the declared merge rules with the bucket's `settings` from a response, and updates `disputes`. This is
+   * repeated for new responses, because an operator may change the settings at any time.
+   */
   see(settings: MergeSettings): void {
     this.disputes = disputesOf(this.bucket, this.model.merge, settings);
   }
@@ -137,11 +153,13 @@ export class Declaration extends BucketKinds {
     const { model, transport } = this;
     const life = this.deletions();
     const isFirst = life !== this.#life;
-    // At first, `add` adds whatever is missing. Later, a rule or an index that an operator has removed must stay
-    // removed, so `restore` adds it only if the bucket was deleted. Only the members can tell these two cases apart.
+    // Choose how the members treat the declared rules and indexes. On first use, or after a failed attempt, the mode
+    // `add` adds whatever is missing. Later, a rule or an index that an operator has removed must stay removed, so the
+    // mode `restore` adds it only if the whole bucket was deleted. Only the members can tell those two causes apart.
     const mode = isFirst || this.#refusal !== undefined ? "add" : "restore";
     let config = await transport.bucketConfig(bucket, { timeoutMs: deadline.left("read") }).catch(unlessForbidden);
-    // The strongly consistent bucket was deleted. Leave it so, because only a write may create it again (I552).
+    // The program has opened a strongly consistent bucket, but the bucket is not one now, so it was deleted. Add
+    // nothing to it, because only a write may create it again (I552).
     if (model.consistent && config !== undefined && config.consistency !== "consistent") return;
     const missing = partsIn(mode === "add" ? model : partsIn(model, this.#config, true), config, false);
     let refusal: KvorumError | undefined;
@@ -157,7 +175,8 @@ export class Declaration extends BucketKinds {
       // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
       // settings may have taken effect.
       if (isPassing(error) || error.effect !== "none") throw Object.defineProperty(error, "effect", { value: "none" });
-      // A token that may not read the settings cannot tell whether anything is missing.
+      // Remember the error only if the settings could be read (`config`). If the token may not read them, the client
+      // cannot tell whether anything is missing, and must not fail calls for that.
       if (mode === "add" && config !== undefined) refusal = error;
     }
     this.#config = config;
@@ -166,7 +185,8 @@ export class Declaration extends BucketKinds {
     if (config !== undefined) this.see(config);
     if (!isFirst || config === undefined) return;
     if (refusal !== undefined) warn("KVORUM_NOT_AS_DECLARED", refusal.message);
-    // Reads are merged by the bucket's rule too, and a program that only reads gets no error.
+    // Warn of each declared rule that the bucket contradicts. Only writes fail for that, but reads are merged by the
+    // bucket's rule too, and a program that only reads would otherwise never learn of it.
     for (const { text } of this.disputes) warn("KVORUM_NOT_AS_DECLARED", text);
     for (const [path, rule] of refusal === undefined ? Object.entries(partsIn(model, config, false).merge) : []) {
       const declared = `the bucket ${bucket} is declared with the rule ${mergeRuleText(rule)} for ${path}`;

@@ -42,9 +42,9 @@ export class DeclaringTransport extends PreparingTransport {
   }
 
   /**
-   * The read that begins an update (it has `lostForMs`) counts as a write here, because the update uses the merge rules
-   * that the response reports. If the response has no rules, the bucket may have been deleted. The rules are then added
-   * again, and the read is repeated.
+   * Prepares the bucket as for a write if this read begins an update (it has `lostForMs`), because the update uses the
+   * merge rules that the response reports. If that response has no rules, the bucket may have been deleted. The
+   * declared rules are then added again, and the read is repeated.
    */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const send = (each: GetOptions): Promise<ReadResult> => this.inner.get(bucket, key, each);
@@ -69,7 +69,8 @@ export class DeclaringTransport extends PreparingTransport {
    */
   async #putUnlessDisputed(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { document, patch, touch, contentType, signal, sloppy } = options;
-    // These writes change no value, or choose one that a person has seen.
+    // Three kinds of write need no check: one that changes only the expiry (`touch`), one without a value, and one that
+    // resolves a conflict, where a person chooses a value that they have seen.
     if (touch !== undefined || value.length === 0 || document?.action === "decide")
       return this.inner.put(bucket, key, value, options);
     const deadline = this.deadlineOf(options);
@@ -148,14 +149,20 @@ export class DeclaringTransport extends PreparingTransport {
   }
 }
 
-/** A value that is not JSON counts as one string, to which only a rule for the whole value applies. */
+/**
+ * Parses a value, in order to compare it at the paths of merge rules. A value that is not JSON counts as one string, to
+ * which only a rule for the whole value applies.
+ */
 function jsonIn(bytes: Uint8Array | undefined): Json | undefined {
   if (bytes === undefined) return undefined;
   const parsed = parseJson(textOf(bytes));
   return parsed.ok ? parsed.value : textOf(bytes);
 }
 
-/** Returns `value` unchanged if the patch does not fit it. The member then reports why. */
+/**
+ * Applies the patch in `bytes` to `value`. If the patch is invalid or does not fit, this returns `value` unchanged, so
+ * that the write is sent, and the member reports what is wrong.
+ */
 function patched(value: Json | undefined, type: PatchType, bytes: Uint8Array): Json | undefined {
   const parsed = parsePatch(type, textOf(bytes));
   const result = parsed.ok ? applyPatch(value, parsed.patch) : parsed;

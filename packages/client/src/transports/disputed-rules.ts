@@ -19,9 +19,9 @@ import {
 
 export interface Dispute {
   readonly path: string;
-  /** Names both rules. */
+  /** A message that names both the rule that the program declares for `path`, and what the bucket applies instead. */
   readonly text: string;
-  /** The command that gives the bucket the declared rule. */
+  /** The `kvorum` command line with which an operator can make the bucket apply the rule that the program declares. */
   readonly command: string;
 }
 

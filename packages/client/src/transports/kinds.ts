@@ -10,8 +10,10 @@ import { tracked } from "../base/waits/read-tracking.js";
 import { now } from "../base/waits/time.js";
 
 /**
- * Concurrent calls share one request for a bucket's settings. If that request fails, a call sends its own only if its
- * deadline is at least this much later.
+ * Concurrent calls share one request for a bucket's settings, which has the deadline of the call that sent it. If that
+ * request fails with a temporary error, another waiting call tries again only if its own deadline is more than this
+ * much later than both that deadline and the current time. So a call with a longer timeout does not fail because of
+ * another call's shorter one, and a call with hardly any more time does not repeat the request.
  */
 const MORE_TIME_MS = 100;
 
@@ -25,15 +27,15 @@ export abstract class BucketKinds {
   protected abstract readonly kind: "consistent" | "ordered" | "as declared";
   protected readonly transport: Transport;
   /**
-   * The buckets that this client believes to have the right kind. The value says whether the token may read the
-   * bucket's settings.
+   * The buckets that this client believes to be of the kind that the program has asked for, such as ordered or strongly
+   * consistent. The value says whether the token may read the bucket's settings.
    */
   protected readonly known = new Map<string, boolean>();
   /** The pending request for each bucket's settings, which concurrent calls share. */
   readonly #asking = new Map<string, Asking>();
   /**
-   * The buckets that have ever been in `known`. If one of these turns out to have the wrong kind, it was probably
-   * deleted.
+   * The buckets that this client has at some time found to be of the kind that the program has asked for. If such a
+   * bucket later turns out to be of another kind, it was probably deleted.
    */
   protected readonly used = new Set<string>();
 
@@ -41,22 +43,26 @@ export abstract class BucketKinds {
     this.transport = transport;
   }
 
-  /** Like {@link ensure}, if this is the client's first call for the bucket. */
+  /**
+   * Gives the bucket the kind that the program has asked for, such as ordered, but only if this client has not used the
+   * bucket before. So unlike {@link ensure}, it never recreates a bucket that was deleted.
+   */
   async ensureOnce(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) await this.ensure(bucket, isOrdered, deadline);
   }
 
   /**
-   * Runs `work` once the bucket has the right kind. If `work` fails with `kind-fixed` because the bucket was deleted,
-   * the bucket is created again, and `work` is repeated. `isOrdered` says whether a bucket that this call creates
-   * should be ordered.
+   * Runs `work` once the bucket is of the kind that the program has asked for, such as strongly consistent. If `work`
+   * fails with `kind-fixed` because the bucket was deleted, the bucket is created again, and `work` is repeated.
+   * `isOrdered` says whether a bucket that this call creates should be ordered.
    */
   using<T>(bucket: string, isOrdered: boolean, deadline: Deadline, work: () => Promise<T>): Promise<T> {
     if (!this.known.has(bucket)) return this.ensure(bucket, isOrdered, deadline).then(work);
     return work().catch(async (error: unknown) => {
       if (!isOtherKind(error)) throw error;
-      // Forget all buckets, not only this one. A transaction nests one call of `using` for each of its buckets, and
-      // each bucket that is still known would retry too, doubling the number of requests.
+      // Forget the kinds of all buckets, not only of this one. A transaction nests one call of `using` for each of its
+      // buckets. Each of those calls whose bucket is still in `known` would retry `work` too, which doubles the number
+      // of requests with every bucket.
       this.known.clear();
       await this.ensure(bucket, isOrdered, deadline);
       return work();
@@ -64,8 +70,8 @@ export abstract class BucketKinds {
   }
 
   /**
-   * Resolves when the bucket is known to have the right kind, and calls `create` for that if necessary. Rejects with
-   * the error of `create`.
+   * Resolves when the bucket is known to be of the kind that the program has asked for, such as ordered. If necessary,
+   * it calls `create` to check or change the bucket's settings, and rejects with the error of that.
    */
   async ensure(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (this.known.has(bucket)) return;

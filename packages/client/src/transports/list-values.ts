@@ -1,4 +1,7 @@
-/** Lists keys with their values, as `kvorum export` does. Separate from RawClient, so that other programs need not load it. */
+/**
+ * Lists keys with their values, as `kvorum export` does. It is not a method of `RawClient`, so that programs that do
+ * not export need not load this code.
+ */
 import { decodeState, MalformedError, Reader, valued, type Message } from "@kvorum/core/client";
 import { nodeText } from "../base/primitives.js";
 import { checked, type RawClient } from "../connection/raw-client.js";
@@ -42,7 +45,8 @@ function onlyValueIn(body: Uint8Array): RawSibling | undefined {
     const [only, another] = valued(decodeState(new Reader(nodeText, body)));
     return only === undefined || another !== undefined ? undefined : new RawSibling(only);
   } catch (error) {
-    // The caller then reads this key with a get, whose error names the member that sent the malformed state.
+    // Return no value for a malformed state. The caller then reads this key with a get, whose error names the member
+    // that sent the state.
     if (error instanceof MalformedError) return undefined;
     throw error;
   }

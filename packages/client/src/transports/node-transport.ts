@@ -98,7 +98,7 @@ export interface NodeTransportOptions {
   readonly timeoutMs: number;
   /** The node's limit for the size of a value, if it differs from the default. */
   readonly valueBytesMax?: number;
-  /** Resolves with the reason if the node leaves its cluster or fails. */
+  /** Resolves, with the reason, if the embedded node leaves its cluster or fails. */
   readonly ended?: Promise<string>;
   /** Stops the node. */
   readonly close: () => Promise<void>;
@@ -109,8 +109,8 @@ export class NodeTransport implements Transport {
   readonly defaultTimeoutMs: number = sharedLimits.requestTimeoutMs;
   readonly #options: NodeTransportOptions;
   /**
-   * The pending calls. Each entry has the function that rejects the call, and the kind of its request if that may
-   * write.
+   * The pending calls. Each entry has the function that rejects the call, and for a call that may write, the kind of
+   * its request. `close` uses that to report whether the call may have taken effect.
    */
   readonly #waiting = new Map<(reason: unknown) => void, RequestKind | undefined>();
   readonly #keepAlive = new KeepAlive(() => this.#waiting.size > 0);
@@ -178,8 +178,8 @@ export class NodeTransport implements Transport {
   async watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
     const { api, primitives } = this.#options;
     const hangup = new Hangup();
-    // End the watch at once if the node has left its cluster or failed. It hears of no more changes, so the watch would
-    // otherwise look like that of a bucket without writes.
+    // End the watch at once if the node has left its cluster or failed. Such a node learns of no more changes, so the
+    // watch would otherwise wait as if nobody wrote to the bucket.
     if (this.#whyEnded !== undefined) hangup.happen();
     this.#hangups.add(hangup);
     try {

@@ -7,7 +7,10 @@ const ID_BYTES = 16;
 /** The size of the counter in an operation ID. Seven bytes hold every integer that a JavaScript number can count to. */
 const COUNTER_BYTES = 7;
 
-/** Returns a function that gives unique ids: random bytes that are drawn once, and a counter. */
+/**
+ * Returns a function that generates unique operation IDs. Each consists of random bytes, which are the same for all its
+ * IDs, followed by a counter.
+ */
 export function operationIds(): () => Uint8Array {
   const name = crypto.getRandomValues(new Uint8Array(ID_BYTES - COUNTER_BYTES));
   let count = 0;

@@ -29,8 +29,8 @@ export class OrderedKinds extends BucketKinds {
 
   /**
    * Makes the bucket ordered, unless it already is. If the token lacks the permission, or the bucket already has
-   * unordered keys, this only warns. Calls without a sort key still work then, as they do in a strongly consistent
-   * bucket, and the members reject calls with one.
+   * unordered keys, this only warns. Calls without a sort key still work then, and the members reject calls that have a
+   * sort key.
    */
   protected async create(bucket: string, _: boolean, deadline: Deadline): Promise<void> {
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read") });
@@ -45,7 +45,8 @@ export class OrderedKinds extends BucketKinds {
       const why = isForbidden(error)
         ? `the token lacks the configure permission; an operator can run ${bucketCommand(bucket, "--ordered")}`
         : error.message;
-      // A token that may not read the settings cannot tell whether the bucket is ordered already.
+      // Warn only once, and only if the settings could be read (`config`). If the token may not read them, the bucket
+      // may well be ordered already.
       if (config !== undefined && !this.used.has(bucket))
         warn("KVORUM_NOT_ORDERED", `the option ordered cannot make the bucket ${bucket} ordered: ${why}`);
     }

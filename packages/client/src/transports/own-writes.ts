@@ -1,6 +1,7 @@
 /**
- * Remembers the contexts of this client's own writes, so that a put without a context replaces them, and nothing that
- * others wrote (I110). So a program that writes a key repeatedly leaves one version. Registers and documents need none of this.
+ * Remembers the contexts of this client's own writes, so that a put without a context replaces those writes, and
+ * nothing that others wrote (I110). A program that writes a key repeatedly thus leaves one version, and not a sibling
+ * for each write. Strongly consistent keys and documents do not use this.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -19,9 +20,10 @@ interface OwnWrite {
 }
 
 /**
- * Sent as `own` if the client remembers no earlier write of the key. The coordinator can then still recognize this
- * client's earlier writes by their operation IDs, but only those that it has stored itself. A remembered context also
- * covers the others, such as a write that another member coordinated while this one was down.
+ * Sent in the put option `own`, in place of the context of this client's previous write of the key, if the client
+ * remembers no such write. The coordinator can then still recognize and replace this client's earlier writes by their
+ * operation IDs, but only those that it has stored itself. A remembered context also covers the others, such as a write
+ * that another member coordinated while this one was down.
  */
 const NO_CONTEXT = new Uint8Array(0);
 
@@ -29,8 +31,9 @@ export class OwnWritesTransport extends TransportAround {
   /** The client's latest write of each recently written key, by `nameOf(bucket, key)`. */
   readonly #writes: Recent<OwnWrite>;
   /**
-   * The keys that the program has recently read, and not written since. A put of such a key without a context gives a
-   * warning. That happens only once, and this field is undefined afterwards.
+   * The keys that the program has recently read, and not written since. A put of such a key without a context causes a
+   * warning, because it may lose a concurrent update. The client warns only once, and this field is undefined
+   * afterwards.
    */
   #read: LastReads | undefined = new LastReads();
   #begun = 0;
@@ -73,9 +76,9 @@ export class OwnWritesTransport extends TransportAround {
   }
 
   /**
-   * Sends a patch, and remembers the resulting context only if this was certainly its first attempt. A repeated patch
-   * gets the key's current state as its response. That context may cover later writes of other clients, which this
-   * client's next put must not replace.
+   * Sends a patch, and remembers the resulting context only if this was certainly its first attempt. The response to a
+   * repeated patch has the key's current state, whose context may cover later writes of other clients. This client's
+   * next put must not replace those.
    */
   #patch(bucket: string, key: Key, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { trace = { target: undefined, retries: 0, hedged: false }, idempotencyKey } = options;
@@ -98,7 +101,8 @@ export class OwnWritesTransport extends TransportAround {
   }
 
   #noteRead(bucket: string, key: Key, read: ReadResult): ReadResult {
-    // Record the read even if the key has no value, because the next put may depend on just that fact.
+    // Remember the read even if the key has no value, because the program may base its next put on the key being
+    // missing.
     this.#read?.add(bucket, key);
     return read;
   }

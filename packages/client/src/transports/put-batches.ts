@@ -1,7 +1,8 @@
 /**
- * Writes many small values in few messages, for `kvorum import`. That costs client and member a fraction of single puts
- * (decision 36). If a member cannot store a value from a batch, or the batch gets no response, the value is sent again
- * as a single put with the same operation ID. So each value is written exactly once.
+ * Writes many small values in few messages, for `kvorum import`. That costs the client and the member a fraction of
+ * what single puts would (decision 36). If a member cannot store a value from a batch, or the batch gets no response,
+ * the value is sent again as a single put. That has the same operation ID, so that the cluster recognizes it as a retry
+ * if the batch did store the value.
  */
 import type { Address, ClientPutsSaid, KeyId, PutEntry, PutResult } from "@kvorum/core/client";
 import { OverloadedError } from "../base/errors.js";
@@ -15,10 +16,14 @@ import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "../connection/ask-put
 
 /** One batch has at most this many values. */
 const VALUES_MAX = 256;
-/** The timeout of one batch. It is generous, because a member writes a batch only if much of its time is left. */
+/**
+ * The timeout of one batch. It is generous, because a member writes a batch only if much of the request's timeout is
+ * still left.
+ */
 const TIMEOUT_MS = 10_000;
 /**
- * How often a batch is tried while the members are overloaded. The pause between tries grows in steps of `PAUSE_MS`.
+ * The most times that a batch is sent if the members respond that they are overloaded. The pause between tries grows in
+ * steps of `PAUSE_MS`.
  */
 const TRIES_MAX = 8;
 const PAUSE_MS = 50;
@@ -28,7 +33,7 @@ const BATCHES_IN_FLIGHT_MAX = 24;
  * member's memory.
  */
 const BATCHES_AT_MEMBER_MAX = 4;
-/** How many values of one batch are sent again as single puts in parallel. */
+/** If values of a batch must be sent again as single puts, how many of those puts run in parallel. */
 const AGAIN_AT_ONCE = 32;
 /**
  * After this many failed batches in a row, batching stops, and all values are sent as single puts.
@@ -53,7 +58,7 @@ interface Value<T> extends PutEntry {
   readonly item: T;
 }
 
-/** Values whose first owner is the same member. */
+/** The values that are sent in one message. Their keys all have the same member as their first owner. */
 class Batch<T> {
   readonly values: Value<T>[] = [];
   bytes = 0;
@@ -114,8 +119,8 @@ export class PutBatches<T> {
   }
 
   /**
-   * Sends and awaits every batch that contains a value for `key`, so that the caller's next write of that key comes
-   * after it.
+   * Sends every batch that contains a value for `key`, and waits for its result, so that the caller's next write of
+   * that key is ordered after that value.
    */
   async ended(key: Key): Promise<void> {
     const name = nameOf("", key);

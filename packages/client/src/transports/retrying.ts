@@ -39,8 +39,8 @@ const PAUSE_MAX_MS = 1_000;
 /** No further attempt is made if less than this is left of the call's timeout, because it would only add load. */
 const LEFT_MIN_MS = 5;
 /**
- * The shortest timeout of one attempt, if the call has that much time left. Above that, an attempt gets half of the
- * remaining time, so that an unresponsive member does not use up the whole call.
+ * The shortest timeout that one attempt gets, provided that the call has that much time left. An attempt normally gets
+ * half of the call's remaining time, so that an unresponsive member does not use up all of it.
  */
 const ATTEMPT_MIN_MS = 1_000;
 /**
@@ -55,17 +55,22 @@ type Asked = CallOptions &
   Pick<GetOptions, "lostForMs" | "onRetry">;
 type Attempt<T, O> = (options: O) => Promise<T>;
 
-/** The timeout of a whole call, and what it waits for. */
+/**
+ * The timeout and the deadline of a whole call including its retries, and whether the call waits for a read or a write.
+ */
 interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
   readonly endMs: number;
   /**
-   * Whether the timeout is the default, and was not set by the program. An attempt may then exceed it for as long as a
-   * large value is in transit.
+   * Whether the timeout is the default, and was not set by the program. An attempt may then exceed the timeout for as
+   * long as a large value is in transit.
    */
   readonly isDefault: boolean;
-  /** How much of the default timeout is an allowance for network latency. */
+  /**
+   * By how many milliseconds the client's default timeout exceeds its usual value, to allow for a connection with high
+   * latency.
+   */
   readonly grownMs: number;
   readonly window: CallWindow;
 }
@@ -74,8 +79,8 @@ export class RetryingTransport extends TransportAround {
   readonly #nextId = operationIds();
   readonly #window = new CallWindow(sharedLimits.clientCallsInFlightMax);
   /**
-   * A separate limit on concurrent requests for locks. So other calls cannot delay a lock, and many waiters for a lock
-   * cannot delay other calls.
+   * Limits the requests in flight for locks, separately from all other requests. So other calls cannot delay a lock in
+   * the client's queue, and many waiters for a lock cannot delay other calls.
    */
   readonly #urgentWindow = new CallWindow(sharedLimits.clientCallsInFlightMax);
 
@@ -101,8 +106,8 @@ export class RetryingTransport extends TransportAround {
   }
 
   /**
-   * Unlike for a put, no idempotency key is generated here. The caller must provide one for a transaction that writes,
-   * as `idempotencyKey` or `drawnKey`.
+   * Runs a transaction with retries. Unlike for a put, no idempotency key is generated here. The caller must provide
+   * one for a transaction that writes, as `idempotencyKey` or `drawnKey`.
    */
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
@@ -163,8 +168,8 @@ export class RetryingTransport extends TransportAround {
    * marked as such, so that the coordinator need not look for an earlier one.
    */
   #write(options: DeleteOptions, run: Attempt<WriteResult, DeleteOptions>): Promise<WriteResult> {
-    // The caller may have used its own idempotency key or operation id before. So the first attempt passes on the caller's `attempt`,
-    // if set.
+    // The caller may have sent its own idempotency key or operation ID before. So do not mark the request as a first
+    // attempt, but leave `attempt` as the caller has set it.
     if (options.idempotencyKey !== undefined || options.operationId !== undefined)
       return this.#run("write", options, run);
     return this.#runWith("write", { ...options, operationId: this.#nextId(), attempt: 1 }, run);
@@ -231,19 +236,20 @@ export class RetryingTransport extends TransportAround {
       if (options.trace !== undefined) options.trace.retries++;
       try {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });
-        // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
+        // If no earlier attempt can have reached a node, send this one with the first attempt's number. If that is 1,
+        // the coordinator need not look for an earlier attempt.
         const counted = mayHaveArrived ? attempt : options.attempt;
         const spentMs = Math.ceil(now() - (call.endMs - call.timeoutMs));
-        // The machine may have been suspended during the pause, perhaps for longer than the cluster keeps the write's
-        // deduplication record. A retry could then apply the write twice.
+        // Give up if the call is far past its timeout. The machine may have been suspended during the pause, perhaps
+        // for longer than the cluster keeps the write's deduplication record. A retry could then apply the write twice.
         if (spentMs > call.timeoutMs + PAUSE_MAX_MS) throw error;
-        // The write's age is known only if this call has made its first attempt. A caller's own idempotency key may
-        // have been used at any earlier time.
+        // `ageMs` tells the coordinator how long ago the write's first attempt began. That is known only if this call
+        // has made the first attempt. A caller's own idempotency key may have been used at any earlier time.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
-        // A retry waits for its whole timeout even if pings get no response, so that a member behind a very slow
-        // network can still respond.
+        // Unlike a first attempt, a retry waits for its whole timeout even if the member does not respond to pings
+        // (`isImpatient: false`), so that a member behind a very slow network still gets the time to respond.
         const time = { timeoutMs: attemptMs(call, leftMs), limitMs: limitMs(call, leftMs), isImpatient: false };
         return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });
       } catch (again) {
@@ -267,16 +273,19 @@ function attemptMs({ grownMs }: CallTime, leftMs: number): number {
 }
 
 /**
- * Shortens the timeout of a first attempt, for updates and for requests on registers. All updates of a key go to one
- * owner. If a network partition cuts that owner off or its disk hangs, the next owner must take over within two
- * seconds.
+ * Shortens the timeout of a first attempt, for the read of an update and for requests on strongly consistent keys. All
+ * such requests for a key go to the same owner. If a network partition cuts that owner off or its disk hangs, the
+ * client should try the next owner within two seconds.
  */
 function firstAttemptMs({ consistent, lostForMs }: Asked, usualMs: number): number {
   if (lostForMs !== undefined) return Math.min(usualMs, TURN_WAIT_MS);
   return consistent === true ? Math.min(usualMs, ATTEMPT_MIN_MS) : usualMs;
 }
 
-/** A random pause, so that clients that failed at the same time do not retry at the same time. */
+/**
+ * Returns the milliseconds to wait after this failed attempt: an exponential backoff, or longer if an overloaded node
+ * asks for that. It is randomized, so that clients that failed at the same time do not retry at the same time.
+ */
 function pauseAfter(error: KvorumError, attempt: number): number {
   const growing = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** (attempt - 1));
   const asked = error instanceof OverloadedError ? (error.retryAfterMs ?? 0) : 0;

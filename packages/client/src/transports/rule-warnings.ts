@@ -1,6 +1,7 @@
 /**
- * Warns once for each merge rule that does not apply to a value that this client has written (I1480). It learns the rules from the
- * responses that pass through it, and so sends no request of its own.
+ * Checks the values that this client writes against the bucket's merge rules, and warns once for each rule that cannot
+ * be applied to such a value (I1480). It learns the rules from the responses that pass through this transport, and so
+ * sends no request of its own.
  */
 import { RuleCheck, type BucketConfig, type BucketEdit, type MergeSettings } from "@kvorum/core/client";
 import { realTime, warn } from "#platform";

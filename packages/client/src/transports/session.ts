@@ -27,11 +27,12 @@ export class SessionTransport extends TransportAround {
   }
 
   override async get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
-    // A register is linearizable, which is more than a session promises.
+    // Reads of a strongly consistent key are linearizable, which implies the session's guarantees, so they need no
+    // check.
     if (options.consistent === true) return this.inner.get(bucket, key, options);
     const name = nameOf(bucket, key);
-    // Take what the session has seen before the read begins. A write that completes during the read is concurrent with
-    // it, so the read need not contain it.
+    // Look up what the session has seen of the key now, before the read begins. A write that completes during the read
+    // is concurrent with it, so the read need not return that write.
     const known = this.#memory.known(name);
     const endMs = now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
@@ -54,7 +55,7 @@ export class SessionTransport extends TransportAround {
     return Promise.resolve();
   }
 
-  /** Number of keys that the session remembers. */
+  /** The number of keys for which the session remembers the versions that it has seen. */
   get size(): number {
     return this.#memory.size;
   }

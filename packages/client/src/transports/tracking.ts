@@ -1,4 +1,7 @@
-/** Reports the reads that the function of a live query makes (waits/read-tracking.ts). */
+/**
+ * A transport that tells a live query which reads its function makes, so that the client can warn of reads that the
+ * query does not watch (base/waits/read-tracking.ts).
+ */
 import { isWrite, type KeyPage, type Operation, type Transacted } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
 import type { CallOptions, GetOptions, TransactOptions } from "../port/request-options.js";
@@ -9,8 +12,9 @@ import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } 
 
 export class TrackingTransport extends TransportAround {
   /**
-   * Reports the read, unless it begins an update (it has `lostForMs`). Such a read may be shared with updates from
-   * other code, so it cannot be attributed to the live query.
+   * Reads a key, and if a live query's function is running, reports the read to that query. The read that begins an
+   * update (it has `lostForMs`) is not reported. It may be shared with updates from other code, so it cannot be
+   * attributed to the live query.
    */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);

@@ -1,6 +1,6 @@
 /**
- * The transport of a client whose `connect` has not waited for the cluster (the option `offline`). Its first calls
- * fetch the ring before they are sent. If that fails, they fail as they would in an outage.
+ * The transport of a client with the option `offline`, whose `connect` returns without waiting for the cluster. Until
+ * the client has the ring, each call first fetches it. If that fails, the call fails as it would in an outage.
  */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import type { RawClient } from "../connection/raw-client.js";
