@@ -1,7 +1,7 @@
 /**
  * Part of `npm run structure`: references in documents and comments lead somewhere. Numbers of invariants and of
  * decisions are unique, paths, links and anchors exist, and design/assertions.md lists exactly the assertions of the riskiest code.
- * Of the guides and the README, only the upgrade guide names an earlier release.
+ * Of the manual, the README and SPEC.md, only the upgrade guide names an earlier release.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -20,8 +20,7 @@ const DECISION_INDEX = join(DECISIONS, "README.md");
 const ATTACKS = join("design", "attacks.md");
 const DECISION_FILE = /^\d{4}-.*\.md$/;
 const DISASTERS = join("design", "known-disasters.md");
-const GUIDES = join("docs", "guide");
-const UPGRADING = join(GUIDES, "upgrading.md");
+const UPGRADING = join("docs", "guide", "upgrading.md");
 const VERSIONS = join("test", "upgrade", "versions.json");
 
 function* filesIn(folder, pattern) {
@@ -231,7 +230,7 @@ function* historyProblems() {
   const earlier = rows.filter(({ version }) => version !== rows.at(-1).version);
   if (earlier.length === 0) return;
   const named = new RegExp(earlier.flatMap(namesOf).join("|"), "gi");
-  for (const page of ["README.md", ...filesIn(GUIDES, /\.md$/)]) {
+  for (const page of ["README.md", "SPEC.md", "SECURITY.md", ...filesIn("docs", /\.md$/)]) {
     if (page === UPGRADING) continue;
     for (const [index, line] of textOf(page).split("\n").entries())
       for (const [words] of line.matchAll(named))
