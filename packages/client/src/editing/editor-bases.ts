@@ -27,10 +27,13 @@ import { shownBy, type View } from "../kinds/documents/view.js";
  * earlier write.
  */
 export interface Branch {
-  /** Undefined if the document is missing. */
+  /** The stored JSON of the document. Undefined if the document is missing. */
   readonly bytes: Uint8Array | undefined;
   readonly context: string;
-  /** A state of the key that includes the versions which `context` covers. */
+  /**
+   * All versions of the key, from the read or write that returned `context`. They include those that `context` covers,
+   * and a save sends them along if the owner no longer has them.
+   */
   readonly read: ReadResult;
   /**
    * Set if the schema rejects the value that merging the siblings of `read` gives. The user then sees just one of those
@@ -149,7 +152,8 @@ export class EditorBases<T> {
   }
 
   /**
-   * Like {@link latest}, for a state that a list editor has already decoded and shown as `value`. That value is reused.
+   * Decodes the stored state `read`, like {@link latest}, if a list editor has already decoded it and shown it as
+   * `value`. That value is reused, because decoding again would give new values to the schema's random defaults.
    */
   async seen(read: ReadResult, value: T | undefined): Promise<Latest<T>> {
     const latest = await this.latest(read, undefined);

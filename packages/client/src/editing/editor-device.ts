@@ -21,7 +21,10 @@ export interface EditorDevice {
   keep(): Promise<void>;
   /** Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. */
   keepCopy(read: ReadResult): void;
-  /** The ID of the cluster that a state came from, if that is known. */
+  /**
+   * The ID of the cluster that `read` came from, if that is known. A state from the offline store may come from another
+   * cluster than the one that the client reaches now.
+   */
   clusterOf(read: ReadResult): string | undefined;
   /** @throws KvorumError if one user has made the unsaved changes, and the client is now signed in as another. */
   checkUser(): void;

@@ -21,8 +21,8 @@ const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
 export class EditorValues<T> {
   /**
-   * Caches decoded values by the identity of their bytes. Decoding again would generate new random defaults, which
-   * would look like changes by the user.
+   * Caches decoded values by the identity of their bytes. A schema may have random defaults, such as generated IDs.
+   * Decoding again would give those new values, which would look like changes by the user.
    */
   readonly #decoded = new WeakMap<Uint8Array, T>();
 
@@ -44,7 +44,10 @@ export class EditorValues<T> {
     this.#decoded.set(bytes, value);
   }
 
-  /** Describes `bytes` as the starting point of an edit, for the codec. */
+  /**
+   * Returns what the codec needs to encode a later value as an edit of the stored value `bytes`: those bytes and, with
+   * a schema, the value that the program was shown for them.
+   */
   async sourceOf(bytes: Uint8Array, branch: Branch): Promise<Source> {
     return schemaOf(this.steps.codec) === undefined ? { bytes } : { bytes, value: await this.decoded(bytes, branch) };
   }
@@ -70,7 +73,7 @@ export class EditorValues<T> {
     const schema = schemaOf(this.steps.codec);
     if (schema === undefined || bytes === undefined)
       return this.steps.encoded(value, branch.context, this.steps.deadline({}));
-    // Encoding may be asynchronous, and the program may modify its value meanwhile.
+    // Copy the value, because encoding may be asynchronous, and the program may modify its value meanwhile.
     const next = copyWithOrigins(value);
     return schema.edit(next, { bytes, value: await this.decoded(bytes, branch), pointers }, readWith(branch.context));
   }

@@ -13,7 +13,10 @@ import { Watching } from "./watching.js";
 
 export class Following {
   newest: ReadResult | undefined;
-  /** Whether `newest` has come from the cluster, and not from the copy on the device. */
+  /**
+   * Whether `newest`, the newest known state of the document, has come from the cluster, and not from the offline
+   * store.
+   */
   isConfirmed = false;
   /** Whether the cluster may have a newer state that the watch will not report, so that the document must be read. */
   isStale = true;

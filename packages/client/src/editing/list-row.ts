@@ -36,7 +36,7 @@ export interface RowContext<T> {
   readonly copies: Copies | undefined;
   /** Tells the list editor that a row may have changed. */
   readonly changed: () => void;
-  /** Returns the state of a missing key, from which a new item starts. */
+  /** Returns what a read of a missing key would return. The editor of an item that the user adds starts from that. */
   readonly missing: () => ReadResult;
 }
 

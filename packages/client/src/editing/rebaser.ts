@@ -22,7 +22,7 @@ interface Looked {
 export class Rebaser<T> {
   #looked: Looked | undefined;
 
-  /** `onLooked` is called after each {@link look}. */
+  /** `onLooked` is called after each attempt to merge a newer stored state into the editor's value ({@link look}). */
   constructor(
     private readonly draft: Draft<T>,
     private readonly onLooked: () => void,

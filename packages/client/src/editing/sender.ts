@@ -39,7 +39,7 @@ export class Sender<T> {
    */
   readonly #early = new WeakMap<Save, Promise<Edited>>();
 
-  /** `onSaved` is called after each event that counts changes as saved. */
+  /** `onSaved` is called each time more of the user's changes count as saved, as after the response to a save. */
   constructor(
     private readonly draft: Draft<T>,
     private readonly rebaser: Rebaser<T>,
@@ -106,7 +106,8 @@ export class Sender<T> {
       const ask = (): Promise<ReadResult> => following.read();
       const read = (await (isSilent ? ask() : unlessPageEnds(ask))) ?? following.newest;
       if (this.rebaser.hasNews) await this.rebaser.look();
-      // While the cluster still has the tombstone, the save is safe, because it creates a conflict with the delete.
+      // Saving a deleted document is safe while the cluster still has its tombstone, because the save then creates a
+      // conflict with the delete, instead of silently undoing it.
       const isRemembered = read?.hasTombstone && read.vector.dominates((draft.base as Base).branch.read.vector);
       if (isGone() && !isRemembered && draft.isUnsaved && !draft.state.isRemoved) throw this.#ask(DELETE_FORGOTTEN);
     }

@@ -13,7 +13,7 @@ import { Age } from "../base/waits/time.js";
 import type { DocumentSteps } from "../kinds/documents/steps.js";
 
 export class Watching {
-  /** The error of the watch, for as long as it keeps changes from arriving. */
+  /** The error that keeps the watch from delivering changes. Undefined again once a request has succeeded. */
   error: Error | undefined;
   /** The time since the cluster last confirmed that the watch has delivered all changes. */
   age: Age | undefined;

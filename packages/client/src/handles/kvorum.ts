@@ -81,9 +81,9 @@ export interface ConnectOptions extends ClientDefaults {
   /** The certificates for a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * Lets editors work without a network (docs/guide/offline.md). Pass the name of an IndexedDB database,
-   * or a store such as `fileStore(directory)`. Each user needs a separate one. With this option, `connect` does not
-   * wait for the cluster.
+   * Lets editors work without a network (docs/guide/offline.md). Pass the name of an IndexedDB database, or a store
+   * such as `fileStore(directory)`. The data of each user that a grant names is stored separately in it. With this
+   * option, `connect` does not wait for the cluster.
    */
   readonly offline?: string | OfflineStore | undefined;
   /**

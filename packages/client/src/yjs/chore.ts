@@ -8,8 +8,9 @@ const RETRY_FIRST_MS = 500;
 interface ChorePlan {
   readonly work: () => Promise<void>;
   /**
-   * A run starts after a random delay between `delayMin` and `delayMax`, and serves all requests until then. `retryMax`
-   * is the longest pause after a failure.
+   * The job's timing, in milliseconds. When it is requested, a run starts after a random delay between `delayMin` and
+   * `delayMax`, and also serves any further requests during that delay. `retryMax` is the longest pause before a failed
+   * run is retried.
    */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /**

@@ -15,8 +15,8 @@ const SORT_KEY = /^(u1\/(\d{10})\/[\da-f]{32}(?:\/([1-9]\d{0,5}))?)(?:\/(0|[1-9]
 const ITEM_WEIGHT_BYTES = 256;
 const COMPACTED_WEIGHT_BYTES_MIN = 16 * 1024;
 /**
- * A document with more updates than this is compacted, whatever their size. Otherwise a large one would collect tens of
- * thousands of keystrokes, and load slowly.
+ * A document with more updates than this is compacted, whatever their size. Otherwise a large document would collect
+ * tens of thousands of tiny updates of single keystrokes, and load slowly.
  */
 const UPDATES_MAX = 2_000;
 

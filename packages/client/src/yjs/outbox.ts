@@ -16,8 +16,8 @@ export interface Pending extends Change {
 export interface Batch extends Writing {
   readonly changes: readonly Pending[];
   /**
-   * Whether the watch can be expected to report the batch's items. If not, only a read can confirm that they are
-   * stored.
+   * Whether the document's watch can be expected to report this batch's items, which shows that they are stored. If
+   * not, as after the watch was interrupted, the document must be read to check that.
    */
   isWatched: boolean;
 }

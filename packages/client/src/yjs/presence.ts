@@ -15,8 +15,8 @@ import type { Item } from "./items.js";
 /** The prefix of the sort keys of awareness states. The digit is the version of the format. */
 export const PRESENCE = "p1/";
 /**
- * The TTL of an awareness item, which outlasts the 15 to 18 s after which Yjs renews the state. The cluster measures
- * it, so the page's clock does not matter.
+ * The TTL of the item that stores a user's awareness state, such as their cursor. It must outlast the 15 to 18 s after
+ * which Yjs renews that state. The cluster measures the TTL, so the page's clock does not matter.
  */
 const TTL_SECONDS = 30;
 
@@ -74,8 +74,8 @@ export class Presence {
   #forget(client: number): void {
     this.#sorts.delete(client);
     removeAwarenessStates(this.awareness, [client], this);
-    // Also forget the client's counter. Awareness would otherwise ignore the same state when it is read again after an
-    // outage.
+    // Also forget the counter by which Yjs numbers this client's awareness states. Yjs would otherwise ignore the same
+    // state when it is read again after an outage.
     this.awareness.meta.delete(client);
   }
 }

@@ -66,7 +66,10 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #chores: Record<ChoreName, Chore>;
   /** Aborted when the provider stops. That ends all its work except saving the remaining changes. */
   readonly #stopped = new AbortController();
-  /** Aborted when saving ends too. After `destroy`, that may have to wait for the end of an outage. */
+  /**
+   * Aborted when the provider ends all its work, including saving. If `destroy` is called during an outage, that
+   * happens only once the remaining changes are saved, or the client is closed.
+   */
   readonly #ended = new AbortController();
   readonly #events = new Events();
   readonly #waiters = new Waiters();
@@ -378,7 +381,7 @@ export class KvorumProvider implements AsyncDisposable {
     // and `closed` if the program has closed its client after everything was saved.
     const isHarmless =
       code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
-    // A write that exceeds a grant's rate limit is not reported either, because it is only delayed.
+    // A write that exceeds a grant's rate limit is not reported as an error, because it is only delayed.
     const isSlowed = isOverShare(error) && work !== "follow";
     if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
     if (code === "closed" || (this.#stopped.signal.aborted && !isTemporary(error))) return this.#end(error);

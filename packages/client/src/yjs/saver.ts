@@ -113,8 +113,9 @@ export class Saver {
   }
 
   /**
-   * Like {@link finish}, but it rejects if a new reader would not get the changes, because the provider is read-only or
-   * the cluster has lost content.
+   * Saves at once, and resolves when the changes so far are stored, like {@link finish}. But it rejects if a client
+   * that loads the document would not get them, because the provider is read-only, or because a delete or a restore has
+   * removed content from the cluster.
    */
   async flush(): Promise<void> {
     if (this.plan.isReadOnly && !this.#hasStored(Infinity)) throw new KvorumError("forbidden", this.#readOnlyProblem);
@@ -144,7 +145,9 @@ export class Saver {
     if (this.#hasDue) this.outbox.sendRest(this.plan.stored, this.plan.signal);
   }
 
-  /** Holds back later changes until `resume`. The changes made so far are still saved. */
+  /**
+   * Stops sending changes that are made from now on, until `resume` is called. The changes made so far are still saved.
+   */
   pause(): void {
     const { outbox } = this;
     // Before the first load, the document's content has not been queued as numbered changes, so no limit can be set
@@ -169,7 +172,8 @@ export class Saver {
     const { doc, stored } = this.plan;
     const isFirst = outbox.isWaiting;
     const written = [...outbox.written];
-    // Changes that are saved during the read may be missing from its result, and must not count as lost.
+    // Changes that are saved during the read may be missing from its result. Collect them, so that their absence is not
+    // taken for content that the cluster has lost.
     const recent = outbox.unsent.map(({ update }) => update);
     const note = (update: Uint8Array): void => void recent.push(update);
     if (!isFirst) doc.on("update", note);
@@ -248,8 +252,9 @@ export class Saver {
   }
 
   /**
-   * Whether there are changes to send now. There are none while the cluster has lost content, so that an automatic
-   * change (see tidying.ts) does not write to a deleted document.
+   * Whether there are changes to send now. There are none after a delete or a restore has removed content from the
+   * cluster, so that a change which Yjs or the editor makes automatically (tidying.ts) does not write to a deleted
+   * document.
    */
   get #hasDue(): boolean {
     const { isWaiting, unsent, dueNumber } = this.outbox;

@@ -22,7 +22,7 @@ export function spansOf(update: Uint8Array): Spans {
     spans.set(name, list);
   };
   const { structs, ds } = Y.decodeUpdate(update);
-  // Yjs has a third kind of struct, `Skip`, which only marks a gap.
+  // Only `Item` and `GC` structs stand for inserted content. Yjs's third kind, `Skip`, only marks a gap.
   for (const struct of structs)
     if (struct instanceof Y.Item || struct instanceof Y.GC) add(`+${struct.id.client}`, struct.id.clock, struct.length);
   for (const [client, ranges] of ds.clients) for (const { clock, len } of ranges) add(`-${client}`, clock, len);

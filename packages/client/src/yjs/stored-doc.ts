@@ -173,8 +173,8 @@ export class StoredDoc {
     const isOwn = ({ sort }: Item): boolean => sort.startsWith(UPDATES) || sort.startsWith(PRESENCE);
     if (all.length > 0 && !all.some(isOwn))
       throw new ValidationError("bad-parameter", `${this.name} is not deleted: none of its items is of a Yjs document`);
-    // Delete the items that are not Yjs's first. If only those were left after a failure, a retry would refuse to
-    // delete them.
+    // First delete the items that do not belong to the Yjs document. If only those were left after a failure, the check
+    // above would make a retry refuse to delete them.
     await this.#delete(
       all.filter((item) => !isOwn(item)),
       signal,

@@ -8,7 +8,7 @@ import type { Device } from "./device.js";
 import { keyOf, UnreadableRecord, type Copy } from "./records.js";
 
 export class Copies {
-  /** The error of the last read or write of the store, if that has failed. */
+  /** The error of the last read or write of these copies in the offline store, if that has failed. */
   error: Error | undefined;
   readonly #generation: number;
   /**

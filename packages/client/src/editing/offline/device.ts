@@ -35,8 +35,8 @@ export class Device {
    */
   onRequest: (event: Exclude<StoreEvent, { kind: "cleared" }>) => Promise<void> = async () => {};
   /**
-   * The cluster and the user that the data belongs to. It is read from the store at first, and updated when this client
-   * reaches the cluster.
+   * The cluster and the user that the offline store's data belongs to. They are read from that store at first, and
+   * updated when this client reaches the cluster.
    */
   owner: Owner = {};
   readonly #shared: SharedStore;
@@ -132,8 +132,8 @@ export class Device {
   }
 
   /**
-   * The ID of the cluster that a state came from. Undefined for a document that was created before any client of this
-   * store had reached a cluster.
+   * The ID of the cluster that the document's state `read` came from. Undefined for a document that the user created
+   * offline, before any client of this offline store had reached a cluster.
    */
   clusterOf(read: ReadResult): string | undefined {
     return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;

@@ -97,8 +97,8 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * The user who has made the changes, if the client now has the grant of a different user, and otherwise undefined.
-   * Null stands for a client without a grant.
+   * The user who has made the editor's unsent changes, if the client is now signed in as a different user, and
+   * otherwise undefined. Null means that a client without a grant has made them.
    */
   get otherUser(): string | null | undefined {
     return this.#user === this.local.device.owner.user ? undefined : this.#user;
@@ -121,8 +121,8 @@ export class Keeper implements RecordEditor {
   }
 
   /**
-   * Writes the editor's current state to the device, and resolves when that has succeeded or failed. All calls during
-   * one write share the next write.
+   * Writes the editor's unsaved changes to the offline store, or removes its entry if there are none. Resolves when
+   * that has succeeded or failed. All calls that are made while one write is running share the next write.
    */
   keep(): Promise<void> {
     const write = (): Promise<void> => {

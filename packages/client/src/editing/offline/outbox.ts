@@ -37,8 +37,8 @@ export interface Adopted extends Unsent {
    */
   readonly isInDoubt: boolean;
   /**
-   * The editor that takes over calls this with the promise of its `flush`. That settles the calls which were waiting
-   * for the previous editor to save.
+   * Set if a closed editor has handed these changes over. The editor that takes them calls this function with the
+   * promise of its own `flush`, whose result then settles the calls that were waiting for the closed editor to save.
    */
   readonly onFlush?: ((flushed: Promise<void>) => void) | undefined;
 }
@@ -70,7 +70,10 @@ const DISCARD_MS = 5_000;
 const SEARCH_MS = 5_000;
 
 export class Outbox {
-  /** True while a watch is waiting for its first response from the cluster, at its start or after an error. */
+  /**
+   * Whether the cluster counts as unreachable: an editor's watch is waiting for its first response, at its start or
+   * after an error. This client could not send the unsent changes of closed tabs then.
+   */
   isCutOff = false;
   readonly #owned = new Map<string, Owned>();
   /**
@@ -126,7 +129,8 @@ export class Outbox {
   search(isUrgent: boolean): void {
     if (!isUrgent && now() - this.#searchedMs < SEARCH_MS) return;
     this.#searchedMs = now();
-    // Errors of the store are ignored here, because the editors report them.
+    // Errors of the offline store are ignored here, because the editors' own calls on it fail too, and they report
+    // that.
     this.#inTurn(() => this.#adoptAll([...this.#deliverers.values()].map(({ prefix }) => prefix))).then(
       () => this.#deliver(),
       () => {},

@@ -104,7 +104,7 @@ export class Lock implements AsyncDisposable {
     const { locks, name } = this.#lease;
     const released = this.#whileOwn((ifVersion) => locks.delete(name, ifVersion));
     // If the lock was already lost, ignore a failure to release it. The program knows of the loss through `signal`, and
-    // the cause is probably the same.
+    // the release has probably failed for the same reason as the renewal.
     await (this.signal.aborted ? released.catch(() => {}) : released);
   }
 

@@ -148,8 +148,8 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
       if (lock !== undefined) return lock;
       obstacle = new LockHeldError(timeout);
     } catch (error) {
-      // A temporary error ends the wait only in the first attempt. After that the program is waiting for a holder, and
-      // must survive the same outages that the holder survives.
+      // A temporary error ends the wait only in the first attempt. In later attempts the program is waiting for another
+      // holder to release the lock, and must keep waiting through any outage that does not cost that holder the lock.
       if (obstacle === undefined || !locks.isPassing(error)) throw error;
       obstacle = error;
     }

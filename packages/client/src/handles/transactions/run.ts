@@ -67,7 +67,10 @@ function namesIn({ bucket, key, sort }: Names): Names {
 }
 
 export class Run implements Transaction {
-  /** The name of a key that another client has changed since this run has read it. */
+  /**
+   * The name of a key that another client has changed after this run of the transaction's function read it. If it is
+   * set, the function must run again.
+   */
   contested: string | undefined;
   readonly #options: RunOptions;
   /** Every key that the function has read, written or deleted, by its name. */
@@ -91,8 +94,8 @@ export class Run implements Transaction {
    */
   readonly #sources = new Map<string, Source>();
   /**
-   * The keys that `preload` has read, in case the function asks for them. They belong to the same snapshot as `#reads`,
-   * and move there when they are used.
+   * The keys that were read in advance (`preload`) because the previous run of the function used them. They belong to
+   * the same snapshot as `#reads`, and are added to it when the function asks for them.
    */
   readonly #spare = new Map<string, Found>();
   /** Each key that the function has tried to read. If the function must run again, `preload` reads them all at once. */
@@ -197,7 +200,7 @@ export class Run implements Transaction {
     return this.#isFetching ? "read" : "change";
   }
 
-  /** Whether the client must call the function again. */
+  /** Whether a key that the transaction's function has read has changed since, so that the function must run again. */
   get isOutdated(): boolean {
     return this.contested !== undefined;
   }

@@ -123,8 +123,8 @@ export class Editing<T> {
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
     const view = this.#hasSchema ? await this.steps.viewOf(await this.#read(options), this.deadline) : undefined;
-    // Decode before the write. The result is decoded too, and a call that fails on the schema must not have written
-    // anything.
+    // Decode the current value before the write. The write's result is decoded too, and if the schema rejected the
+    // value only then, the call would fail although it has changed the expiry.
     if (view !== undefined) await this.steps.decoded(view, this.deadline);
     return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
   }

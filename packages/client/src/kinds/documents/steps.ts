@@ -150,8 +150,8 @@ export class DocumentSteps<T> implements Target<T> {
     // If a put returns the same context that it was given, that context still stands for the earlier read, and not for
     // this write. What is remembered under it must then not be replaced.
     if (action === "put" && context === options.context) return done;
-    // Remember the key's state. A later put with this write's context sends it along, because the owner may no longer
-    // have these versions.
+    // Remember the key's versions after this write. A later put with this write's context sends them along, because the
+    // owner needs them to tell what that put has changed, and may no longer have them.
     rememberState(context, done.after);
     if (action === "put" || action === "update")
       rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);

@@ -35,8 +35,8 @@ export class DocumentRequests implements Requests {
     const { r = own.r, w = own.w, sloppy = own.sloppy } = options;
     this.#quorums = { r, w, sloppy };
     this.#ifExists = options.ifExists === true;
-    // Updates share their requests only if they have the same transport, because a session's transport must see each of
-    // its reads and writes.
+    // Queued updates of a key share one read and one write only if their `sharing` lists have equal elements. The list
+    // has the transport, because that of a session (`kv.session()`) must see each of the session's reads and writes.
     this.sharing = [steps.transport, r, w, sloppy, this.#ifExists];
   }
 

@@ -113,7 +113,8 @@ export class Versions<T> {
     if (resolve === lastWriteWins || resolve === deleteWins) {
       this.lwwAdvice.check(this.name);
       const newest = siblings[placeOfNewest(read.versions)] as RawSibling;
-      // If a newer version has expired, the key has no value. An older version that had lost to it must not reappear.
+      // With last write wins, the key has no value if its newest version has expired. An older sibling, which had lost
+      // to that version, must not reappear.
       return (read.expiredStamp ?? 0) > valueStamp(newest.stored) ? undefined : this.#chosen(read, newest);
     }
     return siblings.length === 1 ? this.#chosen(read, siblings[0] as RawSibling) : this.#merged(key, read, resolve);
