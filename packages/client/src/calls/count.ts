@@ -1,14 +1,22 @@
-/** Counts the results of a find or a range. The nodes read and check each one, but send only their number. */
+/**
+ * Counts the results of a find or a range. The nodes read and check each result, but send only the number of results.
+ */
 import { sharedLimits } from "@kvorum/core/client";
 import { msOf } from "../base/durations.js";
 import { errorAt } from "../base/error-at.js";
 import type { CallOptions, KeysOptions } from "../options/buckets.js";
 import type { AskPage } from "./lists.js";
 
-/** The options of the list that is counted, without those for its pages. Counting stops at `limit`. */
+/**
+ * The options of a count. They are those of the find or range that is counted, without the ones for paging and
+ * decoding. Counting stops at `limit`.
+ */
 export type CountOptions<ListOptions> = Omit<ListOptions, "pageSize" | "cursor" | "onUnreadable" | "resolve">;
 
-/** `list.ask` may give a page's number of results in place of them. */
+/**
+ * Counts the results of a list, page by page, up to `limit`. `list.ask` requests one page, and may return the number of
+ * its results instead of the results themselves.
+ */
 export async function countOf(
   list: { readonly place: string; readonly ask: AskPage<unknown> },
   { limit = Infinity, signal, timeout }: CallOptions & Pick<KeysOptions, "limit">,

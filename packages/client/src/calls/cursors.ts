@@ -7,14 +7,14 @@ import { bareCursor, boundCursor, FOREIGN_CURSOR, sharedLimits, type ListName } 
 import { ValidationError } from "../base/errors.js";
 
 /**
- * A result of a list, with its cursor. It is declared as a class, because TypeScript then knows that a spread does not
- * copy the getter.
+ * A result of a list, with its cursor. It is declared as a class, because TypeScript then knows that spreading a result
+ * (`{ ...result }`) does not copy the getter `cursor`.
  */
 export declare class WithCursor {
   /**
    * Pass this as the option `cursor` to continue the list after this result, even in another process, over HTTP or on
-   * the command line. It is URL-safe and does not expire. In `entries` and `range` it is not enumerable, so a spread
-   * and `JSON.stringify` leave it out.
+   * the command line. It is URL-safe and does not expire. On the results of `entries` and `range` the property is not
+   * enumerable, so a spread and `JSON.stringify` leave it out.
    */
   get cursor(): string;
 }
@@ -22,8 +22,9 @@ export declare class WithCursor {
 const CURSOR = Symbol("cursor");
 
 /**
- * The property `cursor` of a result. It computes the cursor only when it is read, because a long scan needs none. All
- * results share this descriptor, so that V8 keeps one hidden class for them.
+ * The descriptor of the property `cursor` on a list's results. It computes the cursor only when the property is read,
+ * because most results of a long scan never need theirs. All results share this descriptor, so that V8 keeps one hidden
+ * class for them.
  */
 const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
   configurable: true,
@@ -38,16 +39,18 @@ const property: PropertyDescriptor & ThisType<{ [CURSOR]: () => string }> = {
 };
 
 /**
- * Adds the property `cursor` to a result. `bare` computes the result's position, and the cursor is that position with a
- * checksum of `list`. For a find, `list` is undefined, because the node has already added the checksum.
+ * Adds the property `cursor` to a list's result. `bare` computes the result's position. The cursor is that position
+ * plus a checksum of the list's parameters (`list`), so that another list rejects it. For a find, `list` is undefined,
+ * because the node has already added the checksum.
  */
 export function withCursor<T extends object>(
   result: T,
   list: ListName | undefined,
   bare: () => string,
 ): T & WithCursor {
-  // A find's cursor comes with its result, so there is nothing to compute lazily. It can also be an ordinary field that
-  // `JSON.stringify` includes, because no program expects results of `find` without it.
+  // The node sends a find's cursor with each result, so there is nothing to compute lazily. It can also be an ordinary,
+  // enumerable field. The results of other lists hide theirs for the sake of older programs, but those of `find` have
+  // always had one.
   if (list === undefined) return Object.assign(result, { cursor: bare() });
   Object.defineProperty(result, CURSOR, { value: () => boundCursor(list, bare()) });
   return Object.defineProperty(result, "cursor", property) as T & WithCursor;
@@ -55,8 +58,8 @@ export function withCursor<T extends object>(
 
 /**
  * Converts the option `cursor` into the cursor to send for a list's first page. It verifies and removes the checksum
- * that ties the cursor to `list`. For a find, `list` is
- * undefined, and the node verifies the cursor.
+ * that ties the cursor to the list's parameters (`list`). For a find, `list` is undefined, and the node verifies the
+ * cursor.
  * @throws ValidationError if the cursor does not belong to this list.
  */
 export function startOf(list: ListName | undefined, cursor: unknown): string | undefined {

@@ -10,15 +10,16 @@ import type { FindOptions } from "../options/buckets.js";
 import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
 
 /**
- * Names that a program might mistake for filters of `find`. They cause an error instead of the usual warning, because
- * ignoring a filter would list documents that the program meant to exclude.
+ * Option names that a program might mistake for filters of `find`. Other unknown options of a read only cause a
+ * warning, but these cause an error, because ignoring a filter would list documents that the program meant to exclude.
  */
 const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
 
 type Item = FindPage["items"][number];
 
 /**
- * Lists the values that match in `index`. `key` is the collection's key if the index is local, and otherwise undefined.
+ * Lists the values that match the filter in `options`, by the secondary index `index`. If the index is local, so that
+ * it covers the items of one key, `key` is that key. Otherwise it is undefined.
  */
 export function findOf<Found extends object, Names>(
   source: ValueSource<Found>,
@@ -38,7 +39,8 @@ export function findList(
   const { bucket, transport, consistent } = source;
   const filter = filterOf(options);
   const unknown = NO_FILTERS.find((name) => (options as Record<string, unknown>)[name] !== undefined);
-  // Checked here, because JSON would turn undefined and NaN into null, and a date into a string.
+  // Validate the filter in the client, because it is sent as JSON, which would turn undefined and NaN into null, and a
+  // date into a string.
   const problem =
     (unknown &&
       `find() has no option ${unknown}: it filters by equal, prefix, start and end, and collection(key) searches one key`) ??

@@ -1,4 +1,7 @@
-/** Tells whether a live query has the same result as before. It keeps a text instead of that result, which the program may have modified since. */
+/**
+ * Tells whether a live query has the same result as before. The query compares a text form of each result, and not the
+ * previous result itself, because the program may have modified that since.
+ */
 import { base64url } from "#platform";
 import { isBytes } from "../base/is-bytes.js";
 import { FoundSiblings } from "./found.js";
@@ -22,7 +25,8 @@ export function fingerprintOf(result: unknown): string | undefined {
  */
 function printable(_name: string, part: unknown): unknown {
   if (typeof part === "function") throw new TypeError("not data");
-  // Two reads of one version of a document differ in the names in their contexts, and yet are equal data.
+  // A string may be a document's context, which begins with a random prefix that differs for each read. Remove that, so
+  // that two reads of the same version count as equal data.
   if (typeof part !== "object" || part === null) return `${typeof part} ${String(withoutReadName(part))}`;
   if (isBytes(part)) return base64url(part);
   if (part instanceof Map || part instanceof Set) return [...part];

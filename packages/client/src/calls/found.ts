@@ -12,7 +12,7 @@ import type { Sibling } from "../base/results/read-result.js";
 import type { WriteResult } from "../port/request-options.js";
 import type { ExplainOptions } from "../options/buckets.js";
 
-/** One value: the only version, or several that a resolver merged. */
+/** The result of a read that has one value: either the key's only version, or what a resolver has made of several. */
 export interface Resolved<T> {
   readonly value: T;
   /** The causal context of the read. A `put` or `delete` with it replaces exactly the versions that were read. */
@@ -75,7 +75,10 @@ export function withGuesses<T>(found: Resolved<T>, { guessed, trouble }: Conflic
   return { ...found, guessed: guessed.map(({ path }) => path) };
 }
 
-/** All current versions, at least one. There is no `value` field; reading it in plain JavaScript throws an error. */
+/**
+ * The result of a read without a resolver: all current versions of the key, of which there is at least one. It has no
+ * `value` field, and reading that in plain JavaScript throws an error.
+ */
 export interface Siblings<T> {
   readonly siblings: readonly Sibling<T>[];
   readonly context: string;

@@ -1,6 +1,6 @@
 /**
- * Implements collections for every kind of bucket. Each method calls the bucket's method of the same name, with the
- * collection's key filled in.
+ * Implements collections for every kind of bucket. A collection is the set of items that have the same key in an
+ * ordered bucket. Each of its methods calls the bucket's method of the same name, with the collection's key filled in.
  */
 import { sortProblem } from "@kvorum/core/client";
 import { ValidationError } from "../base/errors.js";
@@ -36,7 +36,8 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
   const call = (name: string, ...values: unknown[]): unknown =>
     (Reflect.get(bucket, name) as Call).apply(bucket, values);
   const itemsOf = (entries: Iterable<Partial<ItemKey>>): ItemKey[] => Array.from(entries, (each) => itemIn(key, each));
-  // A key that is undefined by mistake must not turn this into a watch of the whole bucket.
+  // If the program has passed undefined as the collection's key by mistake, use `""`, which is rejected as invalid. An
+  // undefined `key` would watch the whole bucket.
   const scopeOf = (options?: object): object => ({ ...options, key: key ?? "" });
   const onOneItem = CALLS_ON_ONE_ITEM.filter((name) => name in bucket).map((name) => [
     name,

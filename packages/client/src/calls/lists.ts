@@ -8,14 +8,14 @@ import { taken } from "../options/known-options.js";
 import { checkOptions } from "../options/option-check.js";
 import type { KeysOptions, ListOptions } from "../options/buckets.js";
 
-/** A key with several versions. */
+/** A key that has several concurrent versions (siblings), as the list of conflicts reports it. */
 export interface Conflict {
   readonly bucket: string;
   readonly key: string;
   /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
   readonly siblings: number;
-  /** When the second version was written: milliseconds since the epoch. */
+  /** When the conflict arose, that is, when the key's second version was written, in milliseconds since the epoch. */
   readonly since: number;
 }
 

@@ -22,8 +22,8 @@ export interface LiveScope {
 }
 
 /**
- * What a program may pass in `also`. A bucket has the method `liveScope`. A `Documents` object or a collection leads to
- * its bucket through the field `bucket`.
+ * What a program may pass in a live query's option `also`. A bucket has the method `liveScope`, which says what to
+ * watch. A `Documents` object or a collection has its bucket in the field `bucket`.
  */
 interface Handle {
   readonly bucket?: Handle;
@@ -32,15 +32,17 @@ interface Handle {
 }
 
 /**
- * After a change, a live query reads once more when there has been no further change for this long. A watch reports a
- * write only once, perhaps before a quorum has it, so the read that follows directly can miss it.
+ * After a change, a live query reads at once, and once more when there has been no further change for this long. The
+ * second read is needed because a watch reports a write only once, perhaps before a quorum has stored it, so the first
+ * read can miss it.
  */
 const CONFIRM_MS = 1_000;
 const NOT_A_LIST = "also takes a list of buckets or collections, such as { also: [kv.documents(name)] }";
 
 /**
- * Returns the query's own scope, followed by one for each bucket or collection in `also`.
- * @throws ValidationError if `also` is not a list of those, or if a key or prefix is invalid.
+ * Returns what a live query must watch: the bucket or collection on which it was started (`own`), followed by each one
+ * in its option `also`.
+ * @throws ValidationError if `also` is not a list of buckets and collections, or if a key or prefix is invalid.
  */
 export function scopesOf(own: LiveScope, also: unknown = []): LiveScope[] {
   if (!Array.isArray(also)) throw new ValidationError("bad-parameter", NOT_A_LIST);
@@ -55,7 +57,8 @@ export function scopesOf(own: LiveScope, also: unknown = []): LiveScope[] {
 function scopeOf(handle: Handle | undefined, key?: string): LiveScope {
   if (typeof handle?.liveScope === "function") return handle.liveScope(key);
   if (!handle?.bucket) throw new ValidationError("bad-parameter", NOT_A_LIST);
-  // A key that is undefined by mistake must not turn this into a watch of the whole bucket.
+  // If the program has passed undefined as a collection's key by mistake, use `""`, which is rejected as invalid. An
+  // undefined `key` would watch the whole bucket.
   return scopeOf(handle.bucket, "key" in handle ? (handle.key ?? "") : key);
 }
 
@@ -64,9 +67,9 @@ export function placeOf({ bucket, key }: Read | LiveScope): string {
 }
 
 /**
- * Warns if a live query's function makes a read that none of its scopes covers, so that its result can become stale. A
- * list of a whole bucket counts as covered if any part of that bucket is watched, because the program may know that
- * only this part matters.
+ * Warns if a live query's function reads something that the query does not watch (`scopes`), so that its result can
+ * become stale. A list of a whole bucket counts as watched if any part of that bucket is, because the program may know
+ * that only this part matters.
  */
 export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void {
   const covers = ({ bucket, key, prefix = "" }: LiveScope): boolean => {
@@ -104,7 +107,10 @@ export class ScopeWatch {
     readonly signal: AbortSignal,
   ) {}
 
-  /** Resolves when the next page has arrived, or its request has failed. */
+  /**
+   * Requests the watch's next page of changes, unless a request is pending. Resolves when the page has arrived, or the
+   * request has failed. With `mayWait`, the member may hold the request until there is a change.
+   */
   ask(mayWait: boolean): Promise<void> {
     return (this.asking ??= this.#next(mayWait).finally(() => (this.asking = undefined)));
   }

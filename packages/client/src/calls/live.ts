@@ -13,7 +13,7 @@ import { placeOf, scopesOf, ScopeWatch, warnIfUnfollowed, type LiveScope } from 
 import { checkOptions } from "../options/option-check.js";
 import type { WatchOptions } from "./watch.js";
 
-/** Any kind of bucket, or a collection. */
+/** Something that a live query can watch: any kind of bucket, or a collection. */
 export interface LiveSource {
   live<R>(read: () => R | Promise<R>, options: LiveOptions): AsyncIterable<Live<R>>;
 }
@@ -50,7 +50,8 @@ export async function* liveOf<R>(
     throw errorAt(own.bucket, error);
   }
   if (signal?.aborted === true) return;
-  // This ends the watches that are still pending when the program leaves its loop.
+  // Aborting this controller ends the watch requests that are still pending when the program leaves its `for await`
+  // loop.
   const end = new AbortController();
   const forget = signal && onAbort(signal, () => end.abort(signal.reason));
   try {
@@ -82,7 +83,8 @@ async function* resultsOf<R>(
   let hasWorked = false;
   let failures = 0;
   while (!isAborted()) {
-    // The scope that an error is attributed to: the query's own, unless the watch of another scope has failed.
+    // The watched bucket or collection that an error's message names: the one on which the query was started, unless
+    // the watch of another one has failed.
     let scope = scopes[0] as LiveScope;
     try {
       if (isStale) await Promise.all(watches.flatMap((each) => (each.asking ? [] : each.ask(false))));
@@ -106,16 +108,17 @@ async function* resultsOf<R>(
       if (isAborted()) return;
       const { hasTokenFunction, closed } = scope.transport;
       if (!isOutlasted(error, hasTokenFunction, hasWorked)) throw errorAt(placeOf(scope), error);
-      // Report the error only if the result is already stale. If just a watch has failed, as when one member is lost,
-      // retry once first.
+      // Yield the error only if a read was due (`isStale`), so that the program's result is out of date. If only a
+      // watch has failed, as when one member is lost, first retry once without telling the program.
       if (isStale) {
         shown = undefined;
         yield { value, error: errorAt(placeOf(scope), error) as KvorumError };
-        // If the loop is aborted or the client is closed meanwhile, the next request rejects.
+        // The pause rejects if the query is aborted or the client is closed meanwhile. That can be ignored here,
+        // because the loop then ends, or its next request rejects.
         await pause(retryPauseMs(error, ++failures), { signal, closed }).catch(() => {});
       }
-      // Read again, unless the codec has rejected a stored value. Only a change can make that value valid, so wait for
-      // one.
+      // After an error, run the query's function again, unless the codec has rejected a stored value (`bad-value`).
+      // Only a write can make that value valid, so in that case wait for the next change.
       isStale = error.code !== "bad-value";
       continue;
     }

@@ -30,8 +30,8 @@ export interface Entry<T> {
    */
   readonly ifAbsent?: boolean | undefined;
   /**
-   * The entry's time to live, as in the options of `put`. An entry's `ttl` or `expires` replaces both of these options
-   * of the call.
+   * The entry's time to live, as in the options of `put`. If the entry has `ttl` or `expires`, both the `ttl` and the
+   * `expires` of the call's options are ignored for it.
    */
   readonly ttl?: Duration | undefined;
   readonly expires?: number | undefined;
@@ -87,7 +87,7 @@ export function forEachInOrder<K extends Key, R extends object>(
 
 /**
  * Returns the options for one entry of a bulk call: the entry's own fields override the call's options. If the entry
- * has `ttl` or `expires`, both of the call's are dropped.
+ * has `ttl` or `expires`, both the `ttl` and the `expires` of the call are dropped.
  */
 export function optionsOfEntry<O extends object, E extends ItemKey>(
   options: O,

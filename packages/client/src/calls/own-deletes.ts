@@ -1,6 +1,7 @@
 /**
- * Orders a client's delete after the changes that its own editors have received before the delete. If an editor saved
- * those changes later, the save would be concurrent with the delete, and would bring the document back (I1492).
+ * Orders a client's delete of a document after the changes that were made in this client's own editors before the
+ * delete. If an editor saved those changes later, the save would be concurrent with the delete, and would bring the
+ * document back (I1492).
  */
 import { peekContext } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
@@ -13,8 +14,8 @@ import { Deadline } from "../base/waits/deadline.js";
 import { type HeldSaves, type StoredSave } from "../port/open-editors.js";
 
 /**
- * Runs a delete of a key or of a bucket, and then resumes the editors whose saves were paused for it (`held`). They
- * drop their earlier changes only if the delete has succeeded and left no value.
+ * Runs a delete of a key or of a bucket, and then resumes the editors whose saves were paused for it (`held`). The
+ * editors drop their unsaved changes from before the delete only if it has succeeded and left no value (`isGone`).
  */
 export async function deleting<R>(
   held: readonly HeldSaves[],
@@ -53,8 +54,9 @@ export function deleteKey(
   const deadline = new Deadline(timeoutMs, { signal, closed: transport.closed });
   const saves: StoredSave[] = [];
   let isGone = false;
-  // Also deletes a save that was in flight during the delete, provided that the save started from versions which the
-  // delete covers. It then contains nothing from other writers that the caller has not seen.
+  // Deletes the version that an editor's save has created while the delete was under way. This is done only if the
+  // caller's delete covers the versions that the save was based on. The save then contains nothing from other writers
+  // that the caller has not seen.
   const deleteSave = async ({ from, context }: StoredSave): Promise<void> => {
     if (covers(options.context, from))
       isGone = (await transport.delete(bucket, key, { w, sloppy, context })).siblings === 0;
@@ -63,7 +65,8 @@ export function deleteKey(
   for (const { stored } of held)
     void stored.then((save) => {
       if (save === undefined) return;
-      // If this second delete fails, the save stays in conflict with the first one, like any concurrent write.
+      // If the editor's save was stored only after the delete had finished, delete it separately. If that second delete
+      // fails, the save stays in conflict with the first delete, like any concurrent write.
       if (isLate) deleteSave(save).catch(() => {});
       else saves.push(save);
     });

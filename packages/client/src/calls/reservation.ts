@@ -1,6 +1,7 @@
 /**
  * A *reservation* makes other writers of some keys wait from a client's read until its following write, for up to a
- * second. A client that has lost a race uses one, so that its next attempt is likely to succeed (decision 70).
+ * second. A client uses one after its conditional write has failed because another client wrote first, so that its next
+ * attempt is likely to succeed (decision 70).
  */
 import { isWrite, u32At, type Operation } from "@kvorum/core/client";
 import { sha256, utf8 } from "#platform";
@@ -10,7 +11,10 @@ import { DrawnKey } from "../port/drawn-key.js";
 
 export type Naming = Pick<TransactOptions, "drawnKey" | "reservation" | "affinity" | "isNextStep">;
 
-/** The timeout of the request that releases a reservation. After this time, the reservation has expired anyway. */
+/**
+ * The timeout of the request that releases a client's reservation of keys. There is no point in waiting longer, because
+ * the reservation has expired by itself after this time.
+ */
 const RELEASE_TIMEOUT_MS = 1_000;
 
 export class Reservation {
@@ -18,23 +22,24 @@ export class Reservation {
   readonly #making: "make" | "remake";
   readonly #drawnKey = new DrawnKey();
   /**
-   * One of the reads that made the reservation, which `release` needs. It is undefined once a write has used the
-   * reservation.
+   * One of the read operations that made the reservation. `release` needs it, because its request must name a reserved
+   * key. It is undefined once a write has used the reservation.
    */
   #unused: Operation | undefined;
 
   /**
-   * `contested` is the name of the key on which the client has lost its race. It selects the coordinator, so all
-   * clients that lose on that key reserve at the same member, which queues them. `lost` is the reservation of the
-   * failed attempt, if it had one.
+   * `contested` is the name of the key that another client has changed first, so that this client's attempt failed. It
+   * selects the coordinator, so all clients that fail on that key reserve it at the same member, which queues them.
+   * `lost` is the reservation of the failed attempt, if it had one.
    */
   constructor(
     readonly transport: Transport,
     contested: string,
     lost: Reservation | undefined,
   ) {
-    // `remake` goes to the front of the member's queue. Use it only on every second attempt, or a function that is too
-    // slow to ever succeed would stay at the front, and block all others.
+    // A reservation that is requested with `remake` goes to the front of the member's queue, and one with `make` to its
+    // end. Use `remake` only on every second attempt. Otherwise a client whose function always takes longer than a
+    // reservation lasts would stay at the front, and block all others.
     this.#making = lost !== undefined && lost.#making === "make" ? "remake" : "make";
     this.affinity = u32At(sha256(utf8(contested)), 0) / 2 ** 32;
   }
@@ -55,9 +60,9 @@ export class Reservation {
   }
 
   /**
-   * Frees the reserved keys if no write has used them. It sends a mere check, because any request that uses a
-   * reservation ends it, even if its condition fails. The response is not awaited: if the request is lost, the
-   * reservation expires by itself.
+   * Frees the reserved keys if no write has used the reservation. It sends a transaction that only checks a condition,
+   * because any request that uses a reservation ends it, even if its condition fails. The response is not awaited: if
+   * the request is lost, the reservation expires by itself.
    */
   release(): void {
     if (this.#unused === undefined) return;

@@ -23,8 +23,9 @@ import type { Deadline } from "../base/waits/deadline.js";
 import { encodedEdit, refuseValue, type Place } from "./values.js";
 
 /**
- * Caches a source under `name`. Its memory use is estimated as four times the stored `bytes`, because a source also
- * holds the decoded value and a copy of that.
+ * Caches the stored value that a read has returned (`source`) under `name`, for a later put that edits it. Its memory
+ * use is estimated as four times the stored size `bytes`, because a source also holds the decoded value and a copy of
+ * that.
  */
 function remember(name: string, source: () => Source, bytes: number): void {
   ofReads.remember(name, "source", source, 4 * bytes);
@@ -32,8 +33,8 @@ function remember(name: string, source: () => Source, bytes: number): void {
 
 /**
  * Caches the stored `bytes` and the decoded `value` of a read, so that a later put can be encoded as an edit of them.
- * It does nothing unless the codec has a schema. `name` is the read's context. For a register it is the version, a
- * space, and the {@link EarlierRead.key}.
+ * It does nothing unless the codec has a schema. `name` is the read's context. For a strongly consistent key it is the
+ * version, a space, and the {@link EarlierRead.key}.
  */
 export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -43,8 +44,9 @@ export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Arr
 }
 
 /**
- * Like `rememberSource`, for a read whose siblings are given to the program or its resolver. `chosen` is the stored
- * form of the resolver's result, if it is known, and `value` is the decoded result.
+ * Caches the stored versions of a read whose siblings are given to the program or its resolver, so that a later put can
+ * be encoded as an edit of them. It does nothing unless the codec has a schema. `chosen` is the stored form of the
+ * resolver's result, if it is known, and `value` is the decoded result.
  */
 export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
   if (schemaOf(codec) === undefined) return;
@@ -54,9 +56,9 @@ export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: 
 }
 
 /**
- * Builds the source for a read: the stored value against which a put is encoded. With several siblings, that is
- * `chosen`, the bytes that a resolver has picked or merged. Without `chosen`, it is their merge by the bucket's rules,
- * so that the fields which the schema hides from the program are merged too.
+ * Returns the stored value of which a put that follows this read counts as an edit. With several siblings, that is
+ * `chosen`, the bytes that a resolver has picked or merged. Without `chosen`, it is the siblings' merge by the bucket's
+ * rules, so that the fields which the schema hides from the program are merged too.
  */
 export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array, value?: unknown): Source {
   if (versions.length < 2) return { bytes: versions[0]?.value, value };
@@ -67,9 +69,9 @@ export function sourceOf({ versions, merging }: ReadResult, chosen?: Uint8Array,
 }
 
 export interface EarlierRead {
-  /** The context of the read, or its version if the key is a register. */
+  /** The causal context that the read returned, or the version if the key is strongly consistent. */
   readonly context: string;
-  /** The key's name across all clients of the process, from `clusterKeyOf`. */
+  /** A text that identifies the cluster, the bucket and the key, as `clusterKeyOf` returns it. */
   readonly key: string;
   /** Reads the key's current state, from `r` replicas if that is given. */
   readonly read: (r?: number) => Promise<ReadResult | undefined>;
@@ -115,8 +117,9 @@ export function encodedAfter<T>(
       const part = await deadline.within("codec", Promise.resolve(run(tried(() => schema.partOf(bytes)))));
       if (part !== undefined && hidesSum(part, rules)) throw new ConditionFailedError(HIDDEN_SUM);
     }
-    // Cache the source, because a retry with the same idempotency key must send the same bytes. The cache entry's name
-    // includes the key, so that a put which wrongly uses this context for another key does not find it.
+    // Cache the stored value that was just read (`source`), because a retry with the same idempotency key must send the
+    // same bytes, and so must be encoded against the same value. The cache entry's name includes the key, so that a put
+    // which wrongly uses this context for another key does not find it.
     remember(ownName, () => source, read.body.length);
     return encode(value, source);
   });
@@ -144,9 +147,9 @@ const HIDDEN_SUM =
   "the key was written after that read, and has a sum that the schema hides or converts: read it again, or use update";
 
 /**
- * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put would take such a
- * counter from its source. If the source is newer than the program's read, the increments in between would then be
- * counted twice.
+ * Whether the value contains a counter (merge rule `sum`) that the schema hides or converts. A put would copy such a
+ * counter from the stored value against which it is encoded. If that value is newer than the program's read, the
+ * increments in between would then be counted twice.
  */
 function hidesSum(part: Part, rules: RulesAt): boolean {
   const { stored, shown } = part;

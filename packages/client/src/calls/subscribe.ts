@@ -1,4 +1,7 @@
-/** Runs a subscription's worker: it fetches changes, passes them to the handler, and reports what became of each. */
+/**
+ * Runs a subscription's worker. It fetches changes, passes them to the program's handler, and reports to the cluster
+ * which of them are done or have failed.
+ */
 import {
   sharedLimits,
   subscriptionLimits,
@@ -25,33 +28,54 @@ export interface SubscribeOptions extends Pick<WatchOptions, "key" | "prefix"> {
   readonly from?: "start" | "now" | undefined;
   /** How many handlers this worker runs at once, each for another key. The default is 1. */
   readonly concurrency?: number | undefined;
-  /** The subscription ends when no worker has run it for this long, such as `"30d"`. A new one gets 7 days. */
+  /**
+   * The subscription is deleted when no worker has run it for this long, such as `"30d"`. The default for a new
+   * subscription is 7 days.
+   */
   readonly keep?: Duration | undefined;
   /**
-   * Called when the handler has thrown or the value is unreadable. The key comes again later. It is also called without
-   * a key, and with the code `subscription-restarted`, before all keys come again because the bucket has lost data.
-   * If it throws, the call ends with that error.
+   * Called when the handler has thrown, or a changed value cannot be decoded or resolved. That key's change is
+   * delivered again later. It is also called, without a key and with the code `subscription-restarted`, before all keys
+   * are delivered again because the bucket has lost data. If this function throws, `subscribe` rejects with that error.
    */
   readonly onError?: ((error: unknown, key: ItemKey | undefined) => unknown) | undefined;
   /** Called once the subscription exists. Each write that begins after that is delivered. */
   readonly onReady?: (() => unknown) | undefined;
 }
 
-/** A change is done when its handler has returned, or its promise has resolved. */
+/**
+ * The program's function that handles one change of a subscription. The change counts as done when the function has
+ * returned, or the promise that it returned has resolved.
+ */
 export type ChangeHandler<Found> = (change: Change<Found>) => unknown;
 
 type Leased = WorkPage["changes"][number];
 
-/** A worker fetches about as many changes as it can handle in this time, so that other workers get their share. */
+/**
+ * A subscription's worker fetches about as many changes at once as it can handle in this time, so that it does not
+ * hoard changes that other workers could handle.
+ */
 const BATCH_MS = 100;
-/** How long the cluster may hold a request while this worker has nothing to do, and while it has to report soon. */
+/**
+ * How long the cluster may hold a worker's request for changes if it has none to deliver. `idle` applies if the worker
+ * has nothing to do. `busy` applies if it is still handling changes, whose results it must report soon.
+ */
 const WAIT_MS = { idle: 1_000, busy: 50 };
-/** A busy worker reports this often, and then gives back the changes that it has not begun. */
+/**
+ * A worker whose handlers are all busy reports its progress to the cluster this often. It then also gives back the
+ * changes that it has held for this long without starting on them, so that other workers can take them.
+ */
 const REPORT_MS = 1_000;
-/** After the signal, the last report is retried for this long. Without it, those changes are only delivered again. */
+/**
+ * When a worker is stopping, as after its `signal` was aborted, it retries its final report of handled changes for this
+ * long. If the report never arrives, nothing is lost: those changes are delivered again.
+ */
 const LAST_REPORT_MS = 5_000;
 
-/** `prepare` runs before the first request, and is retried like it. */
+/**
+ * Creates the subscription if it does not exist, and runs a worker for it until the signal is aborted or an error ends
+ * it. `prepare` runs before the first request, and is retried with it while the cluster is unreachable.
+ */
 export async function subscribeTo<Found extends object>(
   source: ValueSource<Found>,
   name: string,
@@ -104,17 +128,22 @@ function named(bucket: string, name: string): Omit<SubscriptionRequest, "kind"> 
 }
 
 class Worker<Found extends object> {
-  /** The changes that no handler has begun, and since when this worker has them. */
+  /**
+   * The changes that this worker has fetched, but no handler has begun. `#queued` measures how long it has had them.
+   */
   #queue: Leased[] = [];
   #queued = new Age();
-  /** The tickets of the running handlers. */
+  /** The changes that handlers are working on, by their tickets. A ticket identifies a delivered change in reports. */
   readonly #running = new Set<string>();
   readonly #done: string[] = [];
   readonly #failed: { readonly ticket: string; readonly problem: string }[] = [];
   readonly #returned: string[] = [];
-  /** How many changes each handler may be given at once. */
+  /** How many changes the worker fetches for each free handler slot. It adapts to how long the handlers take. */
   #batch = 1;
-  /** The error with which the call will end. */
+  /**
+   * Set once the worker must stop because of an error. `subscribe` rejects with it when the running handlers have
+   * finished.
+   */
   #end: { readonly error: unknown } | undefined;
   #hasWarned = false;
   #wake = (): void => {};
@@ -163,7 +192,10 @@ class Worker<Found extends object> {
       : Math.min(subscriptionLimits.changesMax, this.#free * this.#batch);
   }
 
-  /** Waits until a handler is left without work, the signal is aborted, or it is time to report. */
+  /**
+   * Waits until a handler slot becomes free with no change left to start, the signal is aborted, or `REPORT_MS` has
+   * passed.
+   */
   #nextEvent(): Promise<void> {
     return new Promise((resolve) => {
       const cancel = wakeAfter(REPORT_MS, resolve);
@@ -174,7 +206,10 @@ class Worker<Found extends object> {
     });
   }
 
-  /** Reports on this worker's changes and asks for more, until the cluster responds. */
+  /**
+   * Tells the cluster which changes this worker has finished, failed, given back or is still working on, and asks for
+   * more. It retries during an outage.
+   */
   #report(): Promise<WorkPage> {
     const { bucket, transport } = this.source;
     const ask = async (): Promise<WorkPage> => {
@@ -185,7 +220,8 @@ class Worker<Found extends object> {
       const limit = this.#wanted;
       const waitMs = limit === 0 ? 0 : working.length > 0 ? WAIT_MS.busy : WAIT_MS.idle;
       const request = { ...named(bucket, this.name), done, failed, working, returned, limit, waitMs };
-      // The request is not aborted with the signal, because changes in its response would wait for their leases to end.
+      // Do not pass the program's signal to this request. If the request were aborted, the changes in its response
+      // would stay leased to this worker, and no other worker would get them until those leases expired.
       const timeoutMs = waitMs + sharedLimits.requestTimeoutMs;
       const page = await transport.subscription({ ...request, kind: "work-on-subscription" }, { timeoutMs });
       this.#done.splice(0, done.length);
@@ -210,7 +246,8 @@ class Worker<Found extends object> {
   }
 
   #begin(): void {
-    // After `REPORT_MS`, another leader may have given a change to another worker.
+    // Do not start a change that has been queued here for `REPORT_MS` or longer. By then, another member may have taken
+    // over the subscription, and given that change to another worker.
     while (this.#free > 0 && !this.#isEnding && this.#queued.ms < REPORT_MS) {
       const leased = this.#queue.shift();
       if (leased === undefined) return;
@@ -218,7 +255,10 @@ class Worker<Found extends object> {
     }
   }
 
-  /** `handle` resolves with the problem if the change has failed. If it rejects, the worker ends. */
+  /**
+   * Runs `handle` for the change with this ticket, and notes the outcome for the next report. `handle` resolves with
+   * undefined on success, or with an error message if the change has failed. If it rejects, the worker stops.
+   */
   async #work(ticket: string, handle: () => Promise<string | undefined>): Promise<void> {
     const age = new Age();
     this.#running.add(ticket);

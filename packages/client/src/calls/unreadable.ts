@@ -8,8 +8,8 @@ import { itemKeyOf, type ItemKey } from "../base/key.js";
 import type { UnreadableOptions } from "../options/buckets.js";
 
 /**
- * The error codes that concern only one item. Other errors, such as a timeout, would hit the next item too, so they end
- * the list.
+ * The error codes that concern only one item of a list, so that the list can skip that item and continue. Other errors,
+ * such as a timeout, would hit the next item too, so they end the list.
  */
 const OF_ITEM: readonly KvorumErrorCode[] = ["bad-value", "conflict", "resolver-failed"];
 
@@ -20,7 +20,8 @@ export class UnreadableItems {
   constructor(readonly options: UnreadableOptions) {}
 
   /**
-   * Reports or records an item that could not be read. If the error does not concern only this item, it is rethrown.
+   * Passes an item that could not be read to the option `onUnreadable`, or without that option, remembers it for the
+   * error at the end of the list. An error that does not concern only this item is rethrown.
    */
   async add(names: ItemKey, error: unknown): Promise<void> {
     if (!(error instanceof KvorumError && OF_ITEM.includes(error.code))) throw error;

@@ -41,8 +41,8 @@ export interface ValueSource<Found extends object> {
   readonly bucket: string;
   readonly transport: Transport;
   /**
-   * Whether the bucket is strongly consistent. Routing and cursors need this, because it is part of a key's ID, and so
-   * decides which members own the key.
+   * Whether the bucket is strongly consistent. Routing and cursors need this, because it is part of the ID that a key
+   * is hashed by, and so decides which members own the key.
    */
   readonly consistent: boolean;
   /**
@@ -50,7 +50,7 @@ export interface ValueSource<Found extends object> {
    * strongly consistent buckets have this method.
    */
   reading?<T>(key: string, send: () => Promise<T>): Promise<T | undefined>;
-  /** Applies codec and resolver, as `get` does. */
+  /** Turns the read of one key into a result, by applying the bucket's codec and resolver as `get` does. */
   foundOf(key: ItemKey, read: ReadResult): Found | undefined | Promise<Found | undefined>;
 }
 
@@ -64,14 +64,15 @@ export interface ValueList<Item> {
    * It is undefined for a find, whose cursors the node creates and checks.
    */
   readonly name: ListName | undefined;
-  /** Names the list in errors. */
+  /** The bucket, or the bucket and key, with which the messages of this list's errors begin. */
   readonly place: string;
   /** For a range, the key of its collection. The items and results of a range have only a sort key. */
   readonly key?: string;
   readonly ask: AskPage<Item>;
   /**
-   * Returns a function that computes the cursor for continuing after `item`, without the list's checksum. The result
-   * holds on to that function, so the function must not reference the item's bytes.
+   * Returns a function that computes the position for continuing the list after `item`. That is a cursor without the
+   * checksum of the list's parameters. The program's result holds on to that function, so the function must not
+   * reference the item's bytes, or it would keep them in memory.
    */
   behind(item: Item): () => string;
 }
@@ -92,7 +93,8 @@ export async function* resultsOf<
   let count = 0;
   const unreadable = new UnreadableItems(options);
   const pages = pagesOf(list.place, options, list.ask, startOf(list.name, options.cursor), () => count);
-  // Await only where it is necessary, because each promise adds about a tenth to the cost of an item.
+  // In this loop, await a result only if it really is a promise, because each `await` adds about a tenth to the cost of
+  // an item.
   for await (const page of pages) {
     for (const item of page) {
       options.signal?.throwIfAborted();
@@ -184,9 +186,9 @@ export function rangeList(
 }
 
 /**
- * Throws if an item of a list or a watch comes from the wrong kind of bucket: only strongly consistent values have a
- * `version`. Unlike a get, those requests do not say which kind they expect, so the node cannot reject them
- * (I383).
+ * Throws if an item of a list or a watch comes from another kind of bucket than the program has opened. Only strongly
+ * consistent values have a `version`. Unlike a get, a list or a watch does not tell the node which kind it expects, so
+ * the node cannot reject the request (I383).
  */
 export function refuseOtherKind(consistent: boolean, { version }: ReadResult): void {
   if (consistent === (version !== undefined)) return;

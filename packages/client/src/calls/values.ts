@@ -69,8 +69,9 @@ export function encodedEdit<T>(
 }
 
 /**
- * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. The settings are
- * requested each time and not cached, because a backfill may begin right after another program has added its index.
+ * Returns a function that fetches the paths which the bucket's merge rules and indexes refer to. A write must store the
+ * schema's defaults at those paths. The settings are requested each time and not cached, because another program may
+ * have just added an index, and begun to rewrite the stored values for it.
  *
  * A web page that is being unloaded cannot wait for the response. It uses the rules and indexes that it has declared,
  * or the rules that came with the read of `context`.
@@ -166,7 +167,8 @@ export function decoded<T>(
 ): T | Promise<T> {
   const { contentType } = raw;
   const refuse = (cause: unknown): never => {
-    // `dot` is empty for a value that is not stored yet, such as a transaction's own write.
+    // Name the version in the message if it has a dot. `dot` is empty for a value that is not stored yet, such as a
+    // transaction's own write.
     const what = `${raw.dot === "" ? "the value" : `version ${raw.dot}`}, stored as ${contentType}, can't be read`;
     const error = new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
     // Put the read's context on the error. In `kv.bucket`, only a put with a context can replace the unreadable

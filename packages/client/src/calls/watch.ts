@@ -60,8 +60,8 @@ const CURSOR_LENGTH_MAX = 16 * 1024;
  */
 const FORBIDDEN_MAX_MS = 60_000;
 /**
- * How long a new watch retries while its user is over the limit of watches on a node. That gives the node time to free
- * the slots of watches that have ended between two requests.
+ * How long a new watch retries if its user has reached the limit of watches on a node. A watch that has ended between
+ * two of its requests still counts towards that limit for a moment, and this gives the node time to notice.
  */
 const OVER_SHARE_MAX_MS = 2_500;
 
@@ -128,7 +128,10 @@ export function watchProblem({ key, prefix = "", cursor = "" }: WatchOptions): s
   return prefix === "" ? undefined : keyProblem(prefix, true);
 }
 
-/** Decodes a change for a watch or a subscription. The event also gets the fields of `more`. */
+/**
+ * Decodes a changed key into the event of a watch or a subscription. The fields of `more`, such as a cursor, are added
+ * to the event.
+ */
 export async function eventOf<Found extends object, More extends object>(
   source: ValueSource<Found>,
   change: ChangePage["changes"][number],

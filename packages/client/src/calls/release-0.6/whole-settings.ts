@@ -1,10 +1,16 @@
-/** Changes single merge rules and indexes through a member of release 0.6, which lets a client replace only all of them. */
+/**
+ * Changes individual merge rules and indexes of a bucket through a member of release 0.6. Such a member can only
+ * replace a bucket's whole set of rules or of indexes.
+ */
 import type { BucketConfig, BucketEdit } from "@kvorum/core/client";
 import type { CallOptions } from "../../port/request-options.js";
 import { KvorumError } from "../../base/errors.js";
 import type { Transport } from "../../port/transport.js";
 
-/** Sends `edit`. If the member refuses its `parts`, this reads the settings, and sends them whole, with the change. */
+/**
+ * Changes a bucket's settings. A member of release 0.6 rejects `edit.parts`, which changes individual merge rules and
+ * indexes. This then reads the bucket's settings, applies the change to them, and sends the complete sets.
+ */
 export async function configureAnyRelease(
   transport: Transport,
   bucket: string,

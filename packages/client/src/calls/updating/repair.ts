@@ -12,8 +12,8 @@ import { checkResult } from "./result-check.js";
 import type { Held } from "./target.js";
 
 /**
- * Returns the codec without its schema, to decode a value on which a read has failed with `refusal`. If a schema cannot
- * have caused that error, it rethrows it.
+ * Returns the codec without its schema, to decode a value whose read has failed with the error `refusal`. If the schema
+ * cannot have caused `refusal`, this rethrows it.
  */
 export function uncheckedAfter<T>(refusal: unknown, codec: Codec<T>): Codec<T> {
   const unchecked = schemaOf(codec) && aidsOf(codec).unchecked;
@@ -46,9 +46,9 @@ export async function repaired<T>(
   await checkResult(codec, undefined, undefined, next);
   const valid = await encoded(codec, next, version);
   const shown = await accepted(codec, { bytes: valid, contentType }, deadline);
-  // As in any edit, keep the stored fields that the schema hides or that the function has not changed, because another
-  // version of the program may need them. Each is restored only if the value then still reads the same through the
-  // schema.
+  // Put back the stored fields that the schema hides or that the update's function has not changed, as any edit does,
+  // because another version of the program may need them. A field is put back only if the schema's output for the value
+  // stays the same with it.
   const exact = aidsOf(unchecked).exact as ExactFormat;
   const result = exact.decode(valid);
   const readsTheSame = async (): Promise<boolean> =>
@@ -77,8 +77,8 @@ function assign([owner, name, value]: Field): void {
 }
 
 /**
- * Lists the fields of `stored` that the schema has dropped or converted in `result`, although the update's function has
- * not changed them in `returned`. Each comes with its stored value.
+ * Lists the fields of the old value `stored` that the schema has dropped or converted in the new value `result`,
+ * although the update's function has not changed them in what it `returned`. Each comes with its stored value.
  */
 function lostIn(result: unknown, returned: unknown, stored: unknown): Field[] {
   // The function may have reordered the list, so the stored elements cannot be matched by index. Compare with the

@@ -48,8 +48,8 @@ function kindOf(value: unknown): string {
  */
 async function isUnchanged<T>(codec: Codec<T>, { bytes, contentType }: Held, given: T): Promise<boolean> {
   try {
-    // With a schema, compare with the copy that it has kept of its output. Decoding again would generate new random
-    // defaults.
+    // If the argument was decoded through a schema, compare it with the copy of the schema's output that was made then.
+    // Decoding again would generate new random defaults.
     const reading = originOf(given)?.reading;
     if (reading !== undefined) return same(reading.shown, given);
     const before = await codec.decode(new Uint8Array(bytes), { contentType });

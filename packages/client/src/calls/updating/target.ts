@@ -1,7 +1,7 @@
 /**
  * The interfaces between the per-key queue of updates (update-line.ts) and the three kinds of keys that use it: plain
- * eventually consistent keys, registers and documents. A *round* is one read of a key, followed by the queued updates'
- * functions and their shared write.
+ * eventually consistent keys, strongly consistent keys, and documents. A *round* is one read of a key, followed by the
+ * queued updates' functions, and one write of their combined result.
  */
 import type { PutOptions } from "../../options/buckets.js";
 import type { Codec } from "../../values/codecs/codec.js";
@@ -15,7 +15,10 @@ import type { Deadline } from "../../base/waits/deadline.js";
 export interface Held {
   readonly bytes: Uint8Array;
   readonly contentType: string;
-  /** The version of a register. For a document or another eventually consistent key, it is the causal context. */
+  /**
+   * The value's version if the key is strongly consistent. For a document or another eventually consistent key, it is
+   * the causal context.
+   */
   readonly version: string;
   readonly expires?: number | undefined;
 }
@@ -29,7 +32,7 @@ export type Changed = Held & { readonly initial?: Uint8Array | undefined };
 /** The options that set a write's expiry. If neither is given, the value gets the bucket's TTL. */
 export type Expiry = Pick<PutOptions, "ttl" | "expires">;
 
-/** The bucket of an update. */
+/** The bucket through which an update was called, with the functions that decode and encode its values. */
 export interface Target<T> {
   readonly name: string;
   readonly transport: Transport;
@@ -37,19 +40,20 @@ export interface Target<T> {
   readonly options: Pick<Expiry, "ttl">;
   /**
    * Set if the update's result is built from the value that its function returned, and not from the cluster's response.
-   * With a schema, that value may be in the input form, so it is decoded again to get the output form.
+   * A schema may add defaults to that value or convert it, so the encoded value is then decoded again, to return what a
+   * read would.
    */
   readonly needsOutput?: boolean;
   /**
-   * Set if the update's function is part of the client, which implements a patch or a touch with it. Its result is then
-   * not checked for the mistakes that programs make (result-check.ts).
+   * Set if the update's function is the client's own, as when it implements a patch or a touch as an update. The
+   * function's result is then not checked for the mistakes that programs make (result-check.ts).
    */
   readonly isOfClient?: boolean;
   decoded(held: Held, deadline: Deadline): T | Promise<T>;
   encoded(value: T, version: string | undefined, deadline: Deadline, source?: Source): Uint8Array | Promise<Uint8Array>;
 }
 
-/** The update that sends the read for all updates that share it. It is the oldest of them. */
+/** The oldest of several queued updates of a key that share one read. It sends that read for all of them. */
 export interface Leader {
   readonly key: Key;
   /** How often this update's conditional write has failed because another client changed the key first. */
@@ -67,48 +71,49 @@ export interface Requests {
    */
   readonly sharing: readonly unknown[];
   /**
-   * Set if the write is unconditional, as in `kv.bucket`. The update's function may then have side effects, and is
-   * never run a second time. If it throws, its update fails at once. A failed read fails only the update that sent it,
-   * and the next update reads again.
+   * Set if the update's write is unconditional, as in `kv.bucket`. The update's function may then have side effects,
+   * and is never run a second time. If the function throws, its update fails at once. A failed read fails only the
+   * update that sent it, and the next queued update reads again.
    */
   readonly runsOnce?: boolean;
   /**
-   * Whether the value may be a merge that exceeds the size limit, as a document can be. An update may then write a
-   * value of about that size.
+   * Whether the key's value may be a merge of siblings that exceeds the size limit, as a document's can. An update may
+   * then write a value of about that size, although it is over the limit.
    */
   readonly merges?: boolean;
   /**
-   * The initial value for the update that this object belongs to. It applies even if another update's object sends the
-   * requests.
+   * Returns the value from which this object's update starts if the key has none. It applies even if the update shares
+   * the read and the write of an older update, which sends them through its own `Requests` object.
    */
   readonly initial?: Initial | undefined;
   read(leader: Leader, lostForMs: number, deadline: Deadline): Promise<Base>;
   /**
-   * Called after a request was rejected as invalid. Returns true if the next attempt will send it in a different way,
-   * so that the updates should be retried instead of failing.
+   * Called after a member has rejected the update's read or write as invalid. Returns true if the next attempt will
+   * send it in a different way, such as without a reservation, so that the updates should be retried instead of
+   * failing.
    */
   yields?(): boolean;
   /**
-   * Called when the read and its writes have ended, to release what they may still hold at the owner, such as a
-   * reservation.
+   * Called when the updates' read and writes have ended. It releases what they may still hold at the key's owner, such
+   * as a reservation, which makes other clients' updates of the key wait.
    */
   release?(): void;
 }
 
 /**
- * The state from which queued updates start: the key's value from a read or a write that happened after they were
- * called, and the function that writes their result.
+ * The state from which queued updates start. It has the key's value, from a read or a write that happened after those
+ * updates were called, and the function that writes their result.
  */
 export interface Base {
   readonly held: Held | undefined;
   /**
-   * The options with which a write keeps the expiry of `held`. It is needed if `held.expires` is not known, because the
-   * previous write has set a TTL and the cluster has not reported the resulting time.
+   * The options with which a write keeps the expiry of the value `held`. They are needed if `held.expires` is not
+   * known, because the previous write has set a TTL and the cluster has not reported the resulting time.
    */
   readonly expiry?: Expiry;
   /**
-   * Whether `update` may be part of the write on this base. If it may not, it and the updates behind it wait for the
-   * next read. `isFirst` means that it would be the first update in the write.
+   * Whether `update` may start from this state, and be part of the write that follows. If it may not, it and the
+   * updates queued behind it wait for the next read. `isFirst` means that it would be the first update in the write.
    */
   readonly admits?: ((update: Caller, isFirst: boolean) => boolean) | undefined;
   /**
@@ -137,13 +142,13 @@ export interface Caller {
 export interface Committed extends Pick<WriteResult, "trace"> {
   readonly written: Held;
   /**
-   * The state after this write, from which further updates can continue without a new read. If it is missing, they wait
-   * for the next read.
+   * The key's state after this write, from which further updates can continue without a new read. If this field is
+   * missing, they wait for the next read.
    */
   readonly next?: Base;
   /**
-   * Builds the result for one of the updates in this write. `value` and `own` are that update's new value, decoded and
-   * in stored form. For the last update, `own` is `written`.
+   * Builds the result for one of the updates that were combined into this write. `value` is that update's new value,
+   * and `own` is the same in stored form. For the last update, `own` is `written`.
    */
   resultOf(value: unknown, own: Held, trace: WriteResult["trace"], of: Caller): unknown;
 }

@@ -10,7 +10,7 @@ import { sharedBy, type Tried, type Update } from "./update.js";
 interface AppliedUpdate {
   readonly update: Update<unknown>;
   readonly tried: Tried<unknown>;
-  /** The key's value after this update. `expiry` has the options with which that value would be written. */
+  /** The key's value after this update. `expiry` has the expiry options with which that value would be written. */
   readonly held: Changed;
   readonly expiry: Expiry;
 }
@@ -21,7 +21,10 @@ export class UpdateBatch {
   #expiry: Expiry | undefined;
   readonly #steps: AppliedUpdate[] = [];
 
-  /** `isImmediate` says whether the write directly follows the read, with no wait in between (see `Writing`). */
+  /**
+   * `isImmediate` says whether the write will directly follow the read in `base`: with no other write in between, and
+   * without an update's function having waited for I/O or a timer.
+   */
   constructor(
     readonly base: Base,
     public isImmediate = false,
@@ -45,8 +48,8 @@ export class UpdateBatch {
       // `ifVersion`, the condition fails. That is right, because the write would replace the batch's later updates,
       // which that caller has not seen.
       const version = `${this.base.held?.version ?? "0"}~${String(this.#steps.length).padStart(6, "0")}`;
-      // The write contains all updates of the batch. So if the key was missing, its ancestor is the initial value from
-      // which the first update started.
+      // One write will contain all updates of the batch. So if the key was missing, carry along the initial value from
+      // which the first update started: a merge uses that as the ancestor of the written value.
       const { bytes, contentType, initial = this.held?.initial } = tried;
       this.held = { bytes, contentType, initial, version, expires: this.#expiry.expires };
       update.waitsFor = "write";

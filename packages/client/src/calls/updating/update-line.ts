@@ -1,9 +1,9 @@
 /**
- * The per-key queue of updates in a client. If concurrent updates of a key ran independently, they would only conflict
- * with each other. So the queued updates share a *round*: one read, their functions one after the other, and one write.
+ * The per-key queue of updates in a client. If concurrent updates of a key ran independently, they would conflict with
+ * each other. So the queued updates share a *round*: one read, their functions one after the other, and one write.
  *
- * For registers and documents, the write is conditional on the key being unchanged since the read. Updates from
- * different clients are then queued by the member that serves their reads (core's key-lines.ts).
+ * For strongly consistent keys and documents, the write is conditional on the key being unchanged since the read.
+ * Updates from different clients are queued by the member that serves their reads (core's key-lines.ts).
  */
 import { equalBytes } from "@kvorum/core/client";
 import { nextTurn } from "#platform";
@@ -33,21 +33,21 @@ export class UpdateLines {
   /** Runs one key's queued updates, round after round, until the queue is empty. Never rejects. */
   async #run(name: string, line: Line): Promise<void> {
     /**
-     * How many of the next rounds run only one update each, in order to find out which update a rejected write was due
-     * to.
+     * How many of the next updates get a read and a write of their own. It is set after a combined write was rejected
+     * as invalid, in order to find out which update caused that.
      */
     let alone = 0;
     for (let first = line[0]; first !== undefined; first = line[0]) {
       this.#lines.set(name, line);
-      // Only the updates that are queued now take part. One that arrives during the round must see everything that was
-      // written before its call, so it waits for the next read.
+      // Only the updates that are queued now share this read and write. An update that arrives later must see
+      // everything that was written before its call, so it waits for the next read.
       const updates = alone-- > 0 ? [first] : sharersOf(first, line);
       try {
         await round(first, updates);
       } catch (error) {
-        // If the request was rejected as invalid, for example as too large, do not fail all updates. The cause may be a
-        // reservation, and then they are retried without it. Or it may be just one of the updates, and then they are
-        // retried one by one.
+        // If the read or the write was rejected as invalid, for example as too large, do not fail all updates that
+        // shared it. The cause may be the reservation of the key that came with the request, and then they are retried
+        // without one. Or the cause may be just one of the updates, and then they are retried one by one.
         const isRefusal = error instanceof ValidationError && error.effect === "none" && !first.requests.runsOnce;
         const yields = isRefusal && first.requests.yields?.() === true;
         if (yields || (isRefusal && updates.length > 1)) {
@@ -91,8 +91,8 @@ async function change(base: Base, updates: Line): Promise<void> {
     let tried = update.try(batch.held);
     if (tried instanceof Promise) {
       const isWaiting = (await Promise.race([tried, new Promise<void>(nextTurn)])) === undefined;
-      // If this update's function is waiting for something, write the earlier updates now. They must not be delayed,
-      // because the function may be waiting for their result.
+      // If this update's function is waiting for I/O or a timer, write the result of the earlier updates now. They must
+      // not be delayed, because the function may be waiting for one of them to finish.
       if (isWaiting && !batch.isEmpty) {
         const { held } = batch;
         const next = (await batch.write())?.next;
@@ -111,8 +111,9 @@ async function change(base: Base, updates: Line): Promise<void> {
 }
 
 /**
- * Handles a failed read or write. Updates that were not part of the request stay queued. The others run again if the
- * write's condition has failed, and otherwise fail with `error`.
+ * Handles the failure of a read or write that queued updates share. Updates that were not part of the request stay
+ * queued. The others run again if the write has failed because another client changed the key first, and otherwise fail
+ * with `error`.
  */
 function recover(line: Line, error: unknown): void {
   for (const update of line) {

@@ -19,9 +19,9 @@ interface Draft<T> extends Pick<Changed, "bytes" | "contentType" | "initial"> {
 }
 
 /**
- * The outcome of one run of an update's function: a new value, or an error. Even the error may be provisional. If the
- * function got the result of an earlier update that is not written yet, the error counts only once that write has
- * succeeded.
+ * The outcome of one run of an update's function: a new value, or an error. Even an error may be provisional. If the
+ * function was given the result of an earlier update that is not written yet, the error is reported only once that
+ * write has succeeded. If the write conflicts, the function runs again on the newer value.
  */
 export type Tried<T> = Draft<T> | { readonly error: unknown };
 
@@ -29,8 +29,9 @@ export class Update<T, Result = unknown> {
   readonly begunMs = performance.now();
   readonly result: Promise<Result>;
   /**
-   * What the update is waiting for, which a timeout reports. `turn` means earlier updates of the key. While it is
-   * `write`, the update may take effect.
+   * What the update is waiting for, which a timeout error reports. `turn` means that it waits for earlier updates of
+   * the key. `write` means that its write is being prepared or is in flight, so the update may take effect even if it
+   * times out.
    */
   waitsFor: Wait = "turn";
   /** How often this update's conditional write has failed because another client changed the key first. */
