@@ -1,11 +1,11 @@
-/** Sends many values in one message. `putMany` and `kvorum import` both do that (decision 36). */
+/** Sends many puts in one message, a batch. `putMany` and `kvorum import` both use it (decision 36). */
 import type { ClientPuts, ClientPutsSaid, Message } from "@kvorum/core/client";
 import type { ClientSession } from "./client-session.js";
 import type { CallOptions } from "../port/request-options.js";
 
 /** The largest value that is sent in a batch. Larger values gain nothing from batching. */
 export const VALUE_BYTES_MAX = 16 * 1024;
-/** A batch of this size takes no further value. */
+/** Once a batch of puts has reached this size, no further value is added to it. */
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**

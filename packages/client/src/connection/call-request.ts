@@ -5,16 +5,17 @@ import type { RequestTrace } from "../port/trace.js";
 /** The message to send, where to route it, and how to recognize its response. */
 export interface CallRequest<T> {
   readonly message: Message;
-  /** The owners of this partition are asked first. */
+  /** The partition of the request's key. The request is sent to that partition's owners before any other member. */
   readonly partition: number;
   /**
-   * For a put or delete of an eventually consistent key: a hash of the key. Overlapping writes with the same hash go to
-   * the same member (`OverlappingWrites`).
+   * For a put or delete of an eventually consistent key: a hash of the key. Writes with the same hash that overlap in
+   * time go to the same member, so that they replace each other instead of becoming siblings (`OverlappingWrites`).
    */
   readonly writtenKey?: number | undefined;
   /**
-   * Whether the request should go to the partition's first owner, which is usually its proposer, however busy that
-   * owner is. Writes of registers set this, and so do the reads that begin an update.
+   * Whether the request should go to the partition's first owner, however busy that owner is. That owner is usually the
+   * partition's proposer, to which the others would forward the request. Writes of strongly consistent keys set this,
+   * and so do the reads that begin an update.
    */
   readonly isForProposer?: boolean;
   /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
@@ -31,11 +32,14 @@ export interface CallRequest<T> {
   accept(message: Message): T | undefined;
 }
 
-/** A request (`question`) with its options, and the trace that records which members it was sent to. */
+/** A request (`question`) with its options, and the trace in which the call notes its member and its retries. */
 export interface Asked<T> {
   readonly question: CallRequest<T>;
   readonly timeoutMs: number;
-  /** The longest that the call may take, if a slow network makes `timeoutMs` grow. See `CallOptions.limitMs`. */
+  /**
+   * The longest that the call may take, in milliseconds. Up to this limit, `timeoutMs` is extended by the time that a
+   * slow network takes.
+   */
   readonly limitMs?: number | undefined;
   /**
    * If a read has had no response for this long, it is also sent to a second member (a hedged read). Without this
@@ -48,8 +52,8 @@ export interface Asked<T> {
 }
 
 /**
- * Marks a write as a possible retry, so that the coordinator checks whether an earlier attempt was applied. It also
- * adds `afterMs` to the write's age, if that is known.
+ * Returns a write's message marked as a possible retry, so that the coordinator checks whether an earlier attempt was
+ * applied. If the message says how long ago the write's first attempt began, `afterMs` is added to that time.
  */
 export function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;

@@ -1,4 +1,4 @@
-/** The token with which a call's request was last sent, and what the call does if the cluster does not accept it. */
+/** Tracks the access token with which a call's request was last sent, and gets a new one if the cluster rejects it. */
 import type { GrantReview } from "./grant-review.js";
 import type { Tokens } from "./tokens.js";
 
@@ -13,13 +13,19 @@ export interface TokenSource {
 }
 
 export class CallToken {
-  /** The value of `Tokens.generation` when the request was last sent. It shows whether the token has been replaced since. */
+  /**
+   * The value of `Tokens.generation`, which counts discarded tokens, when the request was last sent. If that counter is
+   * now higher, the request's token has been replaced since.
+   */
   generation = 0;
   /** Whether the call has already been repeated with a new token. */
   hasRenewed = false;
   /** Whether the call has been repeated with a new grant after a `forbidden` error. */
   isReviewed = false;
-  /** The value of `Tokens.asks` when the call began. It shows whether a grant was fetched before or after that moment. */
+  /**
+   * How often the token function had been called (`Tokens.asks`) when this call began. It shows whether a grant was
+   * fetched before or after that moment.
+   */
   readonly #asks: number;
 
   constructor(private readonly source: TokenSource) {
@@ -27,8 +33,9 @@ export class CallToken {
   }
 
   /**
-   * Has a rejected token replaced, if the program gave a token function, and returns whether there will be another. A
-   * call asks only once, unless it is a watch, which can last long enough for the second token to expire too.
+   * Handles a rejected token, and returns whether the call should be repeated with a new one. That needs a token
+   * function, which is asked for a new token unless another call has already replaced the rejected one. A call asks
+   * only once, except for a watch, which can last long enough for the second token to expire too.
    */
   renew(isWatch: boolean): boolean {
     const { isRenewable, isProven, generation } = this.source.tokens;
@@ -39,7 +46,11 @@ export class CallToken {
     return true;
   }
 
-  /** After a `forbidden` error, asks the token function for a new grant. `done` learns whether that differs. */
+  /**
+   * After a `forbidden` error, asks the token function for a new grant, and waits for it until `untilMs`. `done` is
+   * told whether the client now has another grant than the request had. With `isPatient`, the call also waits while a
+   * rate limit delays the token function.
+   */
   review(isPatient: boolean, untilMs: number, done: (isNew: boolean) => void): void {
     const { tokens, review } = this.source;
     const end = (): void => done(tokens.generation !== this.generation);

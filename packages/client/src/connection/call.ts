@@ -38,8 +38,8 @@ export interface Dispatcher extends TokenSource {
   taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
   /**
-   * Reports that a member could not respond, or no longer owns the partition. The client's ring may be outdated, so it
-   * soon requests a new one.
+   * Reports that a member could not respond, or no longer owns the partition. The client's copy of the ring may be
+   * outdated, so the client soon requests a new one.
    */
   doubtRing(): void;
 }
@@ -49,7 +49,10 @@ export interface Dispatcher extends TokenSource {
  * with an error that gives the cause, and that is more useful than the client's own timeout error.
  */
 const GRACE_MS = 100;
-/** A timeout or a late response counts against a member only if the request has waited there for at least this long. */
+/**
+ * A member is marked as slow for a timeout or a late response only if the request has waited at that member for at
+ * least this long. A request that had little time left says nothing about the member.
+ */
 const FAIR_WAIT_MS = 500;
 
 export class Call<T> implements Waiter {
@@ -64,19 +67,25 @@ export class Call<T> implements Waiter {
   #tried: readonly Member[];
   /** Whether an earlier attempt may have reached a member. */
   #mayHaveArrived = false;
-  /** Created at the first failure, because most calls have none. */
+  /**
+   * Why the call's attempts have failed, for its final error. It is created at the first failure, because most calls
+   * have none.
+   */
   #failedAttempts: FailedAttempts | undefined;
   #settled = false;
   #settle: Settle<T>;
   /** Whether this is a read that may also be sent to a second member (hedged), and has not been so far. */
   isHedged: boolean;
   /**
-   * Cancels the timer for `hedgeMs`. Once the read has been sent to a second member, it ends that second attempt
-   * instead.
+   * Cancels the timer that would send this read to a second member after `hedgeMs`. Once the read has been sent there,
+   * this function ends that second attempt instead.
    */
   #stopHedge: ((reason: unknown) => void) | undefined;
 
-  /** Members in `tried` are not asked. */
+  /**
+   * `tried` lists the members to which the request must not be sent, such as the one that has the first attempt of a
+   * hedged read.
+   */
   constructor(
     readonly asked: Asked<T>,
     readonly dispatcher: Dispatcher,
@@ -144,8 +153,8 @@ export class Call<T> implements Waiter {
 
   /**
    * Whether this is the read that begins an update. Such a read queues behind other updates of the key, at the owner
-   * that will do the write. So it is not hedged for a short delay, but only once that owner counts as slow and the
-   * writes move to another owner too.
+   * that will do the write, so a short delay is normal. It is sent to a second member (hedged) only once that owner
+   * counts as slow, when the writes move to another owner too.
    */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
@@ -153,8 +162,8 @@ export class Call<T> implements Waiter {
 
   /**
    * Whether the request may be sent to another member if its current member stops responding. That is allowed only
-   * once, so that a request which is slow at every member still ends. A batch of puts is not repeatable, but counts
-   * too: it fails, and its puts are then retried one by one.
+   * once, so that a request which is slow at every member still ends. This is also true for a batch of puts, although
+   * that cannot be sent again: the batch then fails, and its puts are retried one by one.
    */
   get isMovable(): boolean {
     return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
@@ -163,9 +172,9 @@ export class Call<T> implements Waiter {
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
-    // A slow response for a document that needed fallbacks suggests that this owner has just been cut off by a network
-    // partition. It would wait for the other owners at each step before it uses a fallback, so mark it as slow, and
-    // prefer another owner.
+    // If a request for a document was slow and needed fallbacks, the owner that served it has probably just been cut
+    // off by a network partition. That owner would wait for the other owners at each step before it uses a fallback, so
+    // mark it as slow, and prefer another owner.
     const hasFallbacks = this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0;
     if (hasFallbacks && this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.blame();
     const value = this.asked.question.accept(message);
@@ -185,7 +194,8 @@ export class Call<T> implements Waiter {
 
   /**
    * Sends the request after it has been held back in the client, for example while a connection was opening. That wait
-   * was not the member's fault, so the timeout starts anew, but it ends no later than `latestMs`.
+   * was not the member's fault, so the request's timeout starts anew. It still ends no later than `latestMs`, the limit
+   * for the whole call.
    */
   resume(): void {
     if (this.#settled) return;
@@ -249,14 +259,15 @@ export class Call<T> implements Waiter {
         if (this.#failures.isTokenRejected && this.#renew()) return;
         return this.fail(full ? this.#overloaded() : this.#unreachable());
       }
-      // A member of release 0.6 would close the connection, and fail the other calls on it.
+      // Do not send a subscription's request, which is recognized by its field `lacksList`, to a member of release 0.6.
+      // That member does not know the message, and would close the connection, which fails the other calls on it.
       if (member.isOfRelease06 && "lacksList" in this.#message)
         return this.fail(new ValidationError("bad-parameter", NEEDS_UPGRADE));
       const result = member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
-        // Record the token's generation only once a connection has taken the request. If a rejected token fails many
-        // calls at once, the first of them discards it and asks for a new one. The others must still see that they used
-        // the old token, or each would discard the new one again.
+        // Note which token the request was sent with (its `generation`) only now that a connection has taken it. If a
+        // rejected token fails many calls at once, the first of them discards it and asks for a new one. The others
+        // must still see that they used the old token, or each would discard the new one again.
         this.#token.generation = generation;
         this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
@@ -271,8 +282,8 @@ export class Call<T> implements Waiter {
 
   /**
    * Handles a `send-again` response. The member has not executed the request, because it was delayed for so long that
-   * the client might have given up on it. The connection has already confirmed to that member that the call is still
-   * waiting, and the confirmation is valid only there, so the request is repeated at the same member.
+   * the client might have given up on it. The connection has already told that member that the call is still waiting.
+   * Only that member knows this, so the request is repeated at the same member.
    */
   #sendAgain(): void {
     if (this.#settled) return;
@@ -286,8 +297,8 @@ export class Call<T> implements Waiter {
   #failed(failure: Failure): void {
     this.#failures.answered();
     // Prefer other members after a temporary error, with two exceptions. A transaction conflict is not the member's
-    // fault, and a retry keeps its place in the queue only at the same member. And a user who has exceeded a limit
-    // could multiply it by moving from node to node (I1273).
+    // fault, and a retry keeps its place in the queue only at the same member. And `user-share` means that the user has
+    // exceeded a limit that each node enforces, which the user could multiply by moving from node to node (I1273).
     if (isPassing(failure) && failure.code !== "transaction-conflict" && failure.reason !== "user-share") {
       this.#member?.refused();
       if (failure.code === "overloaded") this.#member?.leave(this.sentMs);
@@ -317,8 +328,8 @@ export class Call<T> implements Waiter {
   /** Handles a `forbidden` error: repeats the request if a new grant has other permissions, and otherwise fails. */
   #review(error: () => KvorumError): void {
     if (this.#settled) return;
-    // Wait for at most three quarters of the remaining time. Some writes begin with a read that they can do without,
-    // and if the token function hangs during that read, they still need time for the write itself.
+    // Wait for a new grant for at most three quarters of the call's remaining time. Some writes begin with a read that
+    // they can do without, and if the token function hangs during that read, they still need time for the write itself.
     const untilMs = this.latestMs - (this.latestMs - this.dispatcher.nowMs()) / 4;
     this.#token.review(this.isWatch, untilMs, (isNew) => {
       if (!isNew || !this.#mayRepeat) return this.fail(error());

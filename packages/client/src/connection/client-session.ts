@@ -48,9 +48,9 @@ export interface ClientOptions {
   readonly tls?: TlsOptions | undefined;
   /** Timeout of calls that set none. */
   readonly timeoutMs?: number;
-  /** Ends the attempt to connect. */
+  /** Aborts the attempt to connect to the cluster. */
   readonly signal?: AbortSignal | undefined;
-  /** If the ring is older than this when a call starts, the client requests a new one. */
+  /** If the client's copy of the ring is older than this when a call starts, the client requests a new one. */
   readonly ringMaxAgeMs?: number;
   /** The clock for timers and deadlines. Tests pass their own. */
   readonly clock?: Clock;
@@ -63,7 +63,10 @@ const SWEEP_INTERVAL_MS = 50;
  */
 const WATCHING_SWEEP_INTERVAL_MS = 500;
 const RING_MAX_AGE_MS = 5_000;
-/** The client requests the ring at most this often, however many calls fail. */
+/**
+ * The shortest time between two requests for the ring. A failed call makes the client request the ring early, and this
+ * limits those requests when many calls fail.
+ */
 const RING_MIN_AGE_MS = 100;
 /**
  * The timeout of a request for the ring. It is short, so that one unresponsive member does not keep the client from
@@ -72,15 +75,15 @@ const RING_MIN_AGE_MS = 100;
 const RING_TIMEOUT_MS = 1_000;
 
 /**
- * Over a URL, the default timeout is extended by this many network round trips. That is enough to reconnect, and to
- * read and write a large value.
+ * If the client connects to a URL, its default timeout is extended by this many network round trips. That is enough to
+ * reconnect, and to read and write a large value.
  */
 const TIMEOUT_ROUND_TRIPS = 40;
 const TIMEOUT_GROWN_MAX_MS = 60_000;
 
 /**
- * A new client connects to up to `WARM_UP_MEMBERS` members in advance. It waits at most this long for their handshakes,
- * and checks for them every `WARM_UP_LOOK_MS`.
+ * A new client connects to up to `WARM_UP_MEMBERS` members before its first call. It waits at most this long for their
+ * handshakes, and checks for them every `WARM_UP_LOOK_MS`.
  */
 const WARM_UP_MS = 100;
 const WARM_UP_LOOK_MS = 2;
@@ -173,7 +176,7 @@ export class ClientSession implements Dispatcher {
     return this.#router.ring;
   }
 
-  /** Requests the ring now. Resolves when the client uses it. */
+  /** Requests the ring from a member now. Resolves when the client has switched to the ring in the response. */
   async refreshRing(): Promise<void> {
     await new Promise<void>((resolve, reject) => this.#askRing(resolve, reject));
   }
@@ -208,8 +211,9 @@ export class ClientSession implements Dispatcher {
       const nowMs = this.nowMs();
       if (signal === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startAbortable(signal, asked, { resolve, reject });
-      // A web page that only watches needs no ring. Refreshing the ring would double its requests. Also, that request
-      // has a short timeout, so all pages that are connected to a busy member would time out and reconnect.
+      // Refresh the ring if it is old, except for a watch over a URL. A web page that only watches needs no ring, and
+      // refreshing it would double the page's requests. Also, the request for the ring has a short timeout, so all
+      // pages that are connected to a busy member would time out and reconnect.
       if (!this.dialer.hasUrls || question.message.kind !== "client-watch") this.#keepRingFresh(nowMs);
     });
   }
@@ -291,7 +295,8 @@ export class ClientSession implements Dispatcher {
 
   #retireAll(): void {
     for (const member of this.#router.members) member.retire();
-    // The sweep closes the retired connections, so schedule one even if no call is pending.
+    // The connections that now get no new requests are closed by the periodic check (`#sweep`), so schedule that even
+    // if no call is pending.
     this.#sweepIn(SWEEP_INTERVAL_MS);
   }
 
@@ -339,7 +344,8 @@ export class ClientSession implements Dispatcher {
     if (this.#askingRing || this.closed) return;
     const ageMs = nowMs - this.#ringAskedMs;
     if (ageMs < (this.#ringDoubted ? RING_MIN_AGE_MS : this.#ringMaxAgeMs)) return;
-    // If this fails, the call continues with the old ring: members forward requests for partitions that they do not own.
+    // Ignore a failure to get the ring. Calls can continue with the old one, because members forward requests for
+    // partitions that they do not own.
     this.#askRing(
       () => {},
       () => {},
@@ -352,7 +358,8 @@ export class ClientSession implements Dispatcher {
     this.#ringAskedMs = this.nowMs();
     const answered = (ring: RingCache): void => {
       this.#askingRing = false;
-      // Replace it even if the version is the same: the version covers the owners of partitions, not the addresses of members.
+      // Replace the ring even if its version is the same. The version covers the owners of partitions, but not the
+      // addresses of members, which may have changed.
       this.#router.ring = ring;
       resolve();
     };
@@ -375,7 +382,8 @@ export class ClientSession implements Dispatcher {
     const now = this.nowMs();
     const { members } = this.#router;
     for (const member of members) member.check(now);
-    // Once any URL is connected, move the requests that are still waiting for another URL to open over to it.
+    // Once a connection to any URL is ready, move the requests that are still waiting for another URL's connection to
+    // open over to the ready one.
     if (this.dialer.hasUrls && members.some(({ ready }) => ready)) for (const member of members) member.resumeHeld();
     this.#nextSweep = undefined;
     if (this.#calls > 0 || members.some(({ dialling }) => dialling)) this.#sweepIn(SWEEP_INTERVAL_MS);

@@ -49,16 +49,14 @@ export async function dialerFor(
   return { seeds, hasUrls: true, dial: (seed) => new UrlSocket(() => open(socketUrlOf(seed).href, CLIENT_PROTOCOL)) };
 }
 
-/**
- * Whether a seed has the form `scheme://…`. Releases without URL support rejected all such seeds, so no valid
- * `HOST:PORT` is mistaken for a URL.
- */
+/** Whether a seed is a URL, that is, has the form `scheme://…`. No valid `HOST:PORT` has that form. */
 function isUrl(seed: string): boolean {
   return /^[a-z]+:\/\//i.test(seed);
 }
 
 function socketUrlOf(seed: string): URL {
-  // Check this first, because the other error quotes the seed, and these parts of a URL may contain secrets.
+  // Reject a user, password, query or fragment first. These parts of a URL may contain secrets, and the general error
+  // below quotes the seed.
   if (/[@?#]/.test(seed))
     refuse("a seed URL cannot have a user, password, query or fragment; pass a token with the token option");
   try {
@@ -69,7 +67,7 @@ function socketUrlOf(seed: string): URL {
       return url;
     }
   } catch {
-    // Refused below.
+    // The URL cannot be parsed. The error below reports that.
   }
   return refuse(`a seed URL must look like https://db.example or http://127.0.0.1:7400, not ${JSON.stringify(seed)}`);
 }

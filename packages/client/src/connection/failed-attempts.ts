@@ -1,4 +1,7 @@
-/** Collects why members did not take a call's request, and words the error for a call that none has answered. */
+/**
+ * Collects the reasons for which a call's attempts have failed at each member, and builds the error for a call that no
+ * member has served.
+ */
 import { isGrant, refusalTexts, type RefusalKind } from "@kvorum/core/client";
 import { KvorumError, UnreachableError } from "../base/errors.js";
 import type { Tokens } from "./tokens.js";
@@ -8,7 +11,7 @@ const SIGNED_OUT =
 
 export class FailedAttempts {
   #reasons: string[] = [];
-  /** Whether every member that was asked speaks another protocol. */
+  /** Whether the process at every address that was tried speaks another protocol than Kvorum's peer protocol. */
   #isForeign = true;
   /** The reason that a member gave for rejecting this client's token. */
   #disbelief: string | undefined;
@@ -27,13 +30,16 @@ export class FailedAttempts {
     this.#reasons.push(reason);
   }
 
-  /** The request was not sent, because no connection was open. */
+  /** Notes that the request was not sent to a member, because no connection to it was open. */
   unsent(reason: string): void {
     this.#isForeign = false;
     this.note(reason);
   }
 
-  /** A connection has failed or was refused. */
+  /**
+   * Notes that the connection to a member has failed or was refused. `isForeign` means that the process at that address
+   * speaks another protocol.
+   */
   lost(reason: string, isForeign: boolean, refusal: RefusalKind | undefined): void {
     this.#isForeign &&= isForeign;
     if (refusal === "unauthorized") this.#disbelief ??= reason;
@@ -41,13 +47,13 @@ export class FailedAttempts {
     this.#metOther ||= refusal === "foreign-cluster";
   }
 
-  /** A member has responded with an error. */
+  /** Notes that a member of the client's own cluster has responded with an error. */
   answered(): void {
     this.#isForeign = false;
     this.#metOwn = true;
   }
 
-  /** The call starts again with another token, to which the reasons so far do not apply. */
+  /** Forgets the failures so far, because the call starts again with another token, to which they do not apply. */
   startAgain(wasTokenRejected: boolean): void {
     this.#reasons = [];
     if (wasTokenRejected) this.#disbelief = undefined;
@@ -77,7 +83,7 @@ export class FailedAttempts {
   }
 
   #whyUnauthorized({ current = "", isRenewable, user, otherUser }: Tokens): string {
-    // Members explain what is wrong with a grant, but not what is wrong with an ordinary token.
+    // Use the member's own explanation for a rejected certificate or grant. Members give none for an ordinary token.
     const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
     const signedOut = otherUser === undefined ? SIGNED_OUT : otherUserText(user, otherUser);
     return why ?? (isRenewable && current === "" ? signedOut : refusalTexts.unauthorized);

@@ -8,12 +8,16 @@ import { UnopenedError } from "./url-socket.js";
 import { onAbort } from "../base/waits/aborts.js";
 import { now, timeOutAfter } from "../base/waits/time.js";
 
-/** The time between two requests for the ring. The next request is sent even if the previous one is still pending. */
+/**
+ * While a new client has no ring yet, the time between two of its requests for it. The next request is sent even if the
+ * previous one is still pending.
+ */
 const ASK_AGAIN_MS = 250;
 const LOOPBACK = /^(127\.|::1$)/;
 /**
- * Advice that is appended to the error of `connect`. Later errors have no such advice: if a client that has worked
- * loses its connections, its setup is not the cause.
+ * Advice that is appended to the error of `connect`, if nothing listens at a local address (`NO_PROCESS`) or a
+ * WebSocket does not open (`NO_WEB_SOCKET`). Later errors have no such advice: if a client that has worked loses its
+ * connections, its setup is not the cause.
  */
 const NO_PROCESS = ". Is a cluster running? `npx kvorum dev` starts one here";
 const NO_WEB_SOCKET =
@@ -56,8 +60,8 @@ export function firstRing(session: ClientSession, givenMs: number | undefined, s
         () => end(resolve),
         (error: unknown) => {
           failure = error;
-          // Stop at a permanent error, and also if the token function has failed: a failure at the very start is
-          // probably a bug in it.
+          // Stop at a permanent error. Also stop if the token function has failed, because a failure of its very first
+          // call is probably a bug in that function.
           if (!(error instanceof KvorumError && isPassing(error)) || session.tokens.failure) end(() => reject(error));
         },
       );

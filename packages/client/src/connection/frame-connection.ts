@@ -53,16 +53,17 @@ export interface FrameConnectionOptions extends ProgressLimits {
 export interface HeldMemory {
   /**
    * Reports that the connection's memory has grown by `bytes`, or shrunk if that is negative. `movedBytes` is how much
-   * was sent and received since the last report. `isWaiting` means that the memory can only be freed if the other side
-   * sends or reads more. Returns false if the shared limit is exhausted, and the connection must then close.
+   * the connection has sent and received since the last report. `isWaiting` means that the memory can only be freed if
+   * the other side sends or reads more. Returns false if the memory limit of all connections is exhausted, and this
+   * connection must then close.
    */
   change(bytes: number, movedBytes: number, isWaiting: boolean): boolean;
   close(): void;
 }
 
 /**
- * A connection reports its memory use to `HeldMemory` only when that has changed by this much, so that ordinary
- * requests have no overhead.
+ * A connection reports its memory use to the limit that all connections share (`HeldMemory`) only when that use has
+ * changed by this many bytes, so that ordinary requests have no overhead.
  */
 const REPORTED_BYTES = 32 * 1024;
 
@@ -72,7 +73,7 @@ const REPORTED_BYTES = 32 * 1024;
  */
 const FRAMES_ENOUGH = 12;
 
-/** Counters that several connections may share. Bytes count when the kernel has accepted them. */
+/** Traffic counters, which several connections may share. Bytes count as sent when the kernel has accepted them. */
 export interface FrameStats {
   bytesSent: number;
   bytesReceived: number;
@@ -95,7 +96,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #queuedBytes = 0;
   #takenBytes = 0;
   #flushComes = false;
-  /** The number of frames since the last write to the socket. */
+  /** The number of frames that were queued since the last write to the socket. */
   #gathered = 0;
   #paused = false;
   #state: "open" | "ending" | "closed" = "open";
@@ -145,7 +146,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#state === "open";
   }
 
-  /** True until the other side's greeting shows a later release. */
+  /**
+   * Whether frames are encoded in the protocol of release 0.6. That is so until the other side's handshake message
+   * shows a later release.
+   */
   get speaksRelease06(): boolean {
     return this.#parser.encoder === this.options.messages.release06;
   }
@@ -275,7 +279,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     try {
       encodeFrame(this.#parser.encoder, slab, clusterId, envelope);
     } catch (error) {
-      // Remove the incomplete frame: if it were sent, the receiver would close the connection, and other requests on it would fail.
+      // Remove the incomplete frame. If it were sent, the receiver would close the connection, and the other requests
+      // on that connection would fail.
       slab.length = start;
       throw error;
     }
@@ -298,8 +303,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /**
-   * Gives up the current send buffer, which is empty. A rejected oversized frame may have enlarged it, and that memory
-   * should be freed.
+   * Returns the current send buffer, which is empty, to the pool. An oversized frame that was then rejected may have
+   * enlarged it, and the pool frees such a buffer.
    */
   #dropFilling(slab: Writer): void {
     this.#filling = undefined;
@@ -331,7 +336,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
 
   readonly #written = (error?: Error | null): void => {
     const slab = this.#flying;
-    // After an error the kernel may still be reading this memory, so the slab is not reused.
+    // After an error, the kernel may still be reading the send buffer (`slab`), so it is not returned to the pool.
     if (error || slab === undefined) return;
     this.#flying = undefined;
     this.#queuedBytes -= slab.length;
@@ -352,7 +357,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.stats.bytesReceived += chunk.length;
     if (this.#state !== "open") return;
     try {
-      // A plain Uint8Array: subarrays of a Buffer would be Buffers, which are slower to create.
+      // Pass the chunk as a plain Uint8Array, because subarrays of a Buffer would be Buffers, which are slower to
+      // create.
       this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length), this.#deliver);
       if (this.memory !== undefined) this.#report(this.memory);
     } catch (error) {

@@ -10,8 +10,8 @@ import type { PutGroup, PutOptions, WriteResult } from "../port/request-options.
 import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 
 /**
- * After a batch has got no response, the client sends only single puts for this long. A batch that fails delays all
- * of its puts, and the next one would probably fail too.
+ * After a batch of puts has got no response, the client sends only single puts for this long. A batch that fails delays
+ * all of its puts, and the next batch would probably fail too.
  */
 const PAUSE_MS = 60_000;
 
@@ -35,9 +35,9 @@ export class GatheredPuts {
   constructor(readonly session: ClientSession) {}
 
   /**
-   * Adds a put to a batch, or returns undefined if it must be sent as a single put. The promise resolves with undefined
-   * if that turns out only later, and nothing was written. It rejects if the value may have been written; a retry with
-   * the same operation ID then completes the write.
+   * Adds a put to a batch, or returns undefined if the caller must send it as a single put. If that turns out only
+   * after the batch was sent, and the value was not written, the returned promise resolves with undefined. It rejects
+   * if the value may have been written. A retry with the same operation ID then completes the write.
    */
   add(
     bucket: string,
@@ -108,8 +108,8 @@ export class GatheredPuts {
 }
 
 /**
- * Whether a put can go into a batch, which has no room for most options. It must be a first attempt without a context
- * or a condition, and use the bucket's W and TTL.
+ * Whether a put can go into a batch, whose message has no fields for most options. The put must be a first attempt
+ * without a context or a condition, and use the bucket's W and TTL.
  */
 function isPlain({ attempt, own, context, w, ttl, expires, ifAbsent, explain }: PutOptions): boolean {
   return attempt === 1 && !(own ?? context)?.length && (w ?? ttl ?? expires) === undefined && !ifAbsent && !explain;

@@ -7,8 +7,9 @@ import { isGrant } from "@kvorum/core/client";
 import { PATIENCE_MS, type Tokens } from "./tokens.js";
 
 /**
- * The rate limit for calls of the token function that do not help: this many may follow each other at once, and after
- * that there is one in each `INTERVAL_MS`.
+ * The rate limit for asking the token function for a new grant after `forbidden` errors. This many requests may follow
+ * each other at once, and after that there is one in each `INTERVAL_MS`. The limit is reset when a call succeeds with a
+ * new grant.
  */
 const BURST = 3;
 const INTERVAL_MS = 1_000;
@@ -16,19 +17,19 @@ const INTERVAL_MS = 1_000;
 /** A call that has failed with `forbidden`, and waits to learn whether there is a new grant. */
 export interface Refused {
   /**
-   * The value of {@link Tokens.asks} when the call began. A grant that was requested after that moment is recent enough
-   * for the call, so there is no need to ask for another.
+   * How often the token function had been called ({@link Tokens.asks}) when the failed call began. A grant that was
+   * requested after that moment is recent enough for the call, so there is no need to ask for another.
    */
   readonly asks: number;
   /**
-   * Whether the call keeps waiting while the rate limit delays the next call of the token function. Watches do, because
-   * the error would end them. Other calls fail at once in that case.
+   * Whether the failed call keeps waiting while a rate limit delays asking the token function for a new grant. Watches
+   * do, because the `forbidden` error would end them. Other calls fail at once in that case.
    */
   readonly isPatient: boolean;
   readonly untilMs: number;
   /**
-   * Called once, when the wait is over. The call can tell from {@link Tokens.generation} whether the grant was
-   * replaced.
+   * Called once, when the wait for a new grant is over. The call can tell from {@link Tokens.generation} whether the
+   * grant was replaced.
    */
   readonly done: () => void;
 }
@@ -37,8 +38,8 @@ export class GrantReview {
   /** The calls that are waiting for a new grant, each with the function that cancels its timeout. */
   readonly #waiting = new Map<Refused, () => void>();
   /**
-   * The state of the rate limit: the time at which the full burst is available again. Each call of the token function
-   * moves it one `INTERVAL_MS` further.
+   * The state of the rate limit on calling the token function: the time, on the monotonic clock, from which `BURST`
+   * calls in a row are allowed again. Each call of the function moves it one `INTERVAL_MS` further.
    */
   #restedMs = 0;
   /** Whether the token function is running (`asking`), or a timer waits for the rate limit (`pausing`). */

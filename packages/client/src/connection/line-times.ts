@@ -5,8 +5,8 @@
 import { PIECE_BYTES } from "./url-socket.js";
 
 /**
- * A round trip of up to this long counts as 0, because it changes no timeout noticeably. Responses are then no longer
- * timed.
+ * A connection's round-trip time of up to this long counts as 0, because it changes no timeout noticeably. The
+ * responses on that connection are then no longer timed.
  */
 const NEGLIGIBLE_MS = 5;
 /**
@@ -15,11 +15,14 @@ const NEGLIGIBLE_MS = 5;
  */
 const ROUND_TRIP_MAX_MS = 3_000;
 /**
- * The transfer rate that timeouts allow for. It is half of 256 kbit/s, the slowest supported connection. The other half
- * is a margin for headers, jitter, and the first piece of a large response.
+ * The slowest transfer rate that the client's timeouts allow for. It is half of 256 kbit/s, the slowest supported
+ * connection. The other half is a margin for headers, jitter, and the first piece of a large response.
  */
 const SLOWEST_BYTES_PER_MS = 16;
-/** A transfer counts as large from this size on. Less data does not delay other responses noticeably. */
+/**
+ * From this size on, data in transit counts as a large transfer, for which the client extends its timeouts. Less data
+ * does not delay other responses noticeably.
+ */
 const TRANSFER_BYTES = 8 * 1024;
 
 export class LineTimes {
@@ -35,7 +38,7 @@ export class LineTimes {
   #confirmedBytes = 0;
   /** The offset in the outgoing stream at which the latest large request ends. */
   #largeEndBytes = 0;
-  /** The byte counts at the previous call of `isBusy`. */
+  /** How many bytes the member had confirmed, and how many this side had received, at the previous call of `isBusy`. */
   #seen = { confirmedBytes: 0, receivedBytes: 0 };
   #sendingSinceMs: number | undefined;
   #busyUntilMs = 0;
@@ -44,23 +47,27 @@ export class LineTimes {
     this.roundTripMs = afterMs <= NEGLIGIBLE_MS ? 0 : Math.min(afterMs, ROUND_TRIP_MAX_MS);
   }
 
-  /** Records that a request occupies these offsets of the outgoing stream. */
+  /**
+   * Notes that a request occupies the bytes from `fromBytes` to `toBytes` of the connection's outgoing stream, so that
+   * a large one is known to be in transit.
+   */
   sent(fromBytes: number, toBytes: number): void {
     if (toBytes - fromBytes >= TRANSFER_BYTES) this.#largeEndBytes = toBytes;
   }
 
   /**
-   * Whether a ping may be stuck behind one large request or response, on a connection with noticeable latency.
-   * `isInFrame` means that a response has arrived in part. This condition is stricter than {@link isBusy}, which also
-   * holds for seconds after many small values, and so would hide a member that hangs.
+   * Whether a ping may be stuck behind one large request or response, on a connection with noticeable latency. A late
+   * ping is then not held against the member. `isInFrame` means that a response has arrived in part. {@link isBusy} is
+   * not used for this, because it stays true for seconds after many small values, and so would hide a member that
+   * hangs.
    */
   mayDelayPing(isInFrame: boolean): boolean {
     return this.roundTripMs > 0 && (isInFrame || this.#largeEndBytes > this.#confirmedBytes);
   }
 
   /**
-   * Records a response. `streamBytes` is the offset in the outgoing stream at which its request ends. `tookMs` is the
-   * time from request to response, and is ignored once `roundTripMs` is 0.
+   * Notes that a response has arrived. `streamBytes` is the offset in the outgoing stream at which its request ends.
+   * `tookMs` is the time from request to response. If that is less than `roundTripMs`, it becomes the new estimate.
    */
   answered(streamBytes: number, tookMs: number): void {
     if (streamBytes > this.#confirmedBytes) this.#confirmedBytes = streamBytes;
@@ -82,8 +89,9 @@ export class LineTimes {
     else if (!wasSending || confirmedBytes !== seen.confirmedBytes) this.#sendingSinceMs = nowMs;
     const arrived = receivedBytes - seen.receivedBytes;
     const hasMoved = arrived >= TRANSFER_BYTES || (arrived > 0 && (isInFrame || wasSending));
-    // Allow time for the next WebSocket message of a large value, and for the requests that were queued behind that
-    // value.
+    // If data has arrived, count the connection as busy for as long as one more WebSocket message takes on the slowest
+    // supported connection. That leaves time for the next piece of a large value, and for the requests that were queued
+    // behind that value.
     if (hasMoved) this.#busyUntilMs = nowMs + PIECE_BYTES / SLOWEST_BYTES_PER_MS;
     const sentMs = (this.#sendingSinceMs ?? -Infinity) + unconfirmed / SLOWEST_BYTES_PER_MS;
     return nowMs < Math.max(this.#busyUntilMs, sentMs) + this.roundTripMs;

@@ -1,14 +1,15 @@
 /**
  * Keeps a new client from choosing the wrong cluster, when one of its seeds has lost its disk and has bootstrapped a
  * new, empty cluster (I1161). That node is recognized by its ring, which has never had a second member, while the other
- * seeds belong to a cluster that has grown.
+ * seeds belong to a cluster that has had several.
  */
 import type { Address } from "@kvorum/core/client";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 
 /**
- * How long each of the other seeds has to respond. If the cluster really has only one node, a seed that does not
- * respond delays `connect` by this long.
+ * If a new client has reached a cluster of only one node, how long each of its other seeds has to say whether it
+ * belongs to a larger one. If there really is only one node, a seed that does not respond delays `connect` by this
+ * long.
  */
 const ASK_MS = 1_000;
 
@@ -20,7 +21,7 @@ const ASK_MS = 1_000;
 export async function clusterThatMisses(session: ClientSession, options: ClientOptions): Promise<bigint | undefined> {
   const { primitives, dialer, ring } = session;
   if (ring?.isFirst !== true || dialer.seeds.length < 2) return undefined;
-  // Over a URL, the ring lists no member addresses, so `lone` is undefined.
+  // `lone` is the address of the cluster's only member. It is undefined over a URL, where the ring lists no addresses.
   const [lone] = ring.members;
   const ask = async (seed: Address): Promise<bigint | undefined> => {
     const asking = new ClientSession(primitives, { ...dialer, seeds: [seed] }, { ...options, timeoutMs: ASK_MS });

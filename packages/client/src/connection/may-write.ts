@@ -5,8 +5,8 @@
 import { isWrite, type Message, type Operation } from "@kvorum/core/client";
 
 /**
- * The fields of a request that decide whether it writes. This is less than a `Message`, because calls to a node in the
- * same process do not build one.
+ * The fields of a request that decide whether it writes. The type does not require a whole `Message`, because calls to
+ * a node in the same process do not build one.
  */
 export type RequestKind =
   | { readonly kind: "transact"; readonly operations: readonly Operation[] }
@@ -24,7 +24,10 @@ export function mayWrite(request: RequestKind): boolean {
   );
 }
 
-/** Whether a member may hold the request until it has something to tell, so that a late response shows no slowness. */
+/**
+ * Whether a member may hold the request until it has changes to report (a long poll). A late response to such a request
+ * does not mean that the member is slow.
+ */
 export function isLongPoll({ kind }: Message): boolean {
   return kind === "client-watch" || kind === "work-on-subscription";
 }

@@ -65,15 +65,16 @@ export interface Waiter {
   /** Whether the request times out early if the member stops responding, even to pings. */
   readonly isImpatient: boolean;
   /**
-   * Whether the request is a watch. A watch only waits for changes, so it can be moved to another connection at any
-   * time.
+   * Whether the request is a long poll of a watch or a subscription. Such a request only waits for changes, so it can
+   * be moved to another connection at any time.
    */
   readonly isWatch: boolean;
   /** Whether the request is also sent to a second member if this member is slower than the others. */
   readonly isHedged: boolean;
   /**
    * Whether the request may only be sent to a member that has recently responded to a ping. This is for requests that
-   * are not hedged, and so would be stuck at a member that has become slow.
+   * are not also sent to a second member after a delay (hedged), and so would be stuck at a member that has become
+   * slow.
    */
   readonly needsCheck: boolean;
   /** Whether the request is sent to another member if this member stops responding while others still do. */
@@ -93,8 +94,8 @@ export interface Waiter {
    */
   resume(): void;
   /**
-   * Called while the member responds more slowly than the others, so that a read can be hedged. Unlike the four
-   * functions above, it may be called many times, and the request stays pending.
+   * Called while the member responds more slowly than the others, so that a read can also be sent to a second member.
+   * Unlike `answered`, `lost`, `expired` and `resume`, it may be called many times, and the request stays pending.
    */
   fellBehind(): void;
 }
@@ -110,7 +111,10 @@ export interface Ending {
   readonly refusal: RefusalKind;
 }
 
-/** If a request times out and no byte arrived for this long, the connection is closed. */
+/**
+ * If a request times out, and nothing at all has arrived on its connection for this long, the connection is assumed to
+ * be broken, and is closed.
+ */
 const SILENCE_MS = 500;
 /**
  * A member may die after it has responded to a ping. So while a request is pending, the member is pinged again whenever
@@ -127,8 +131,8 @@ export class MemberConnection {
   readonly #waiters = new PendingRequests<Waiter>();
   /**
    * Requests that are held back until the token function has returned and the WebSocket is open. That may take longer
-   * than their timeout, and a request that was never sent is known to have had no effect. The field is undefined once
-   * the client's handshake message is sent.
+   * than their timeout. They are not queued on the socket, because a request that times out here is then known to have
+   * had no effect. The field is undefined once the client's handshake message is sent.
    */
   #held: Waiter[] | undefined = [];
   readonly #frames: FrameConnection;
@@ -146,7 +150,10 @@ export class MemberConnection {
    * When the socket had opened and the handshake message was sent. The first round trip is measured from this moment.
    */
   #openedMs: number;
-  /** The value of `Tokens.generation` for the token that was sent in the handshake. */
+  /**
+   * The value of `Tokens.generation`, which counts discarded tokens, when this connection sent its token in the
+   * handshake. It shows whether that token is still the current one.
+   */
   #generation = 0;
   #bytesSeen = 0;
   #quietSinceMs: number | undefined;
@@ -170,7 +177,8 @@ export class MemberConnection {
       frame: (frame) => this.#receive(frame),
       closed: (reason, malformed) => this.#closed(reason, malformed),
     });
-    // Members accept only small frames from clients, but may send larger ones: a key can have many siblings.
+    // Raise the size limit for received frames. Members accept only small frames from clients, but may send larger
+    // ones, because a key can have many siblings.
     this.#frames.receivedFrameBytesMax = sharedLimits.frameBytesMax;
     this.#frames.allow(peer.frames.messages.framesFrom("stranger"));
     socket.on(readyEvent(socket), () => {
@@ -215,7 +223,8 @@ export class MemberConnection {
     const result = this.#frames.send(this.peer.clusterId, { requestId, deadlineMs, message });
     if (result !== "taken") return result;
     this.#line.sent(fromBytes, this.#frames.streamBytes);
-    // The member need not send anything while no request waits, so that time does not count as silence.
+    // If no other request is pending, restart the measurement of how long the member has been silent. It had nothing to
+    // respond to, so the time so far does not count.
     if (this.#waiters.size === 0) this.#quietSinceMs = undefined;
     waiter.streamBytes = this.#frames.streamBytes;
     this.#waiters.add(requestId, waiter);
@@ -224,7 +233,8 @@ export class MemberConnection {
   }
 
   /**
-   * Sends a ping, and returns false if that is not possible yet (see `PeerLine.ping`).
+   * Sends a ping. `done` gets the member's response, or undefined if the connection closes first. Returns false if no
+   * ping can be sent now, as before the handshake has completed.
    */
   ping(done: (report: PeerReport | undefined) => void): boolean {
     if (!this.greeted) return false;
@@ -329,8 +339,8 @@ export class MemberConnection {
   #checkReplies(nowMs: number): void {
     const frames = this.#frames;
     const { bytesReceived } = frames.stats;
-    // Allow for slow transfers only over URLs. Direct TCP is used within a data center, where a dead member is more
-    // likely than a slow network, and another member is close by.
+    // Extend the timeouts during large transfers only on connections to URLs. Direct TCP is used within a data center,
+    // where a dead member is more likely than a slow network, and another member is close by.
     const isBusy =
       this.peer.dialer.hasUrls &&
       (!this.#greeted || this.#line.isBusy(nowMs, frames.streamBytes, bytesReceived, frames.isInFrame));
@@ -366,7 +376,10 @@ export class MemberConnection {
       this.#waiters.take(requestId)?.lost(reason, true, false);
   }
 
-  /** Whether this request is timed, so that the member is pinged if its response is overdue. */
+  /**
+   * Whether the time until this request's response is measured, so that the member is pinged if the response is
+   * overdue. That is useful only if the client has another member to choose, or the request may time out early.
+   */
   #isTimed({ isWatch, isImpatient }: Waiter): boolean {
     return !isWatch && (this.peer.hasChoice || isImpatient);
   }
@@ -405,7 +418,7 @@ export class MemberConnection {
       return ping.done(message.kind === "status" ? message : NO_REPORT);
     }
     this.promptness.answered(requestId);
-    // Undefined if the request has already timed out.
+    // There is no waiter for this response if its request has already timed out.
     const waiter = this.#waiters.take(requestId);
     if (waiter === undefined) return;
     const line = this.#line;

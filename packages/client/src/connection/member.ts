@@ -20,8 +20,8 @@ const BACKOFF_MAX_MS = 1_000;
  */
 const URL_BACKOFF_MAX_MS = 3_000;
 /**
- * While the browser reports that it is offline, the backoff is multiplied by this. The client still tries, because a
- * node on the same machine may be reachable.
+ * While the browser reports that it is offline, the backoff before reconnecting to a URL is multiplied by this. The
+ * client still tries, because a node on the same machine may be reachable.
  */
 const OFFLINE_FACTOR = 20;
 const OFFLINE_BACKOFF_MAX_MS = 30_000;
@@ -56,7 +56,7 @@ export class Member {
   #failures = 0;
   #avoidUntilMs = 0;
   #stayMs = 0;
-  /** Why the last connection has failed. */
+  /** Why the last connection to this member has failed, as a text for error messages. */
   failure = "";
   /**
    * When this member last failed or was slow. Among several URLs, the router prefers the one for which that is longest
@@ -64,20 +64,21 @@ export class Member {
    */
   troubledMs = 0;
   /**
-   * The value of the router's counter when it last chose this member. Of equally loaded members, the router takes the
-   * one that it chose longest ago.
+   * When the router last chose this member, as a sequence number of its choices. Of equally loaded members, the router
+   * takes the one that it chose longest ago.
    */
   lastTurn = 0;
   /**
-   * A random number that gives this client a fixed order of preference among the members, for reads under load and
-   * among URLs. It differs between clients, so together they use all members equally.
+   * A random number that gives this client a fixed order of preference among the members. The router uses it to choose
+   * among URLs, and among the owners for reads while the client is busy. It differs between clients, so together they
+   * use all members equally.
    */
   readonly lot = Math.random();
   #refusedUntilMs = 0;
   readonly promptness: Promptness;
   /**
    * Requests that are held back until the member has responded to a ping, which shows that it has not become slow.
-   * Later requests are held here too, so that they do not overtake them.
+   * Later requests are held here too, even if they need no ping, so that they do not overtake the earlier ones.
    */
   #unchecked: Waiter[] = [];
   #isReleasing = false;
@@ -130,9 +131,10 @@ export class Member {
   }
 
   /**
-   * Stops using the current connection to a URL, so that the next one may reach another node behind it. Call this when
-   * a request that was sent at `sentMs` has failed in a way that it might not at another node. Nothing happens over
-   * TCP, or if the connection is newer than the request or than its minimum age.
+   * Stops using the current connection to a URL, so that the next connection may reach another node behind that URL.
+   * Call this when a request that was sent at `sentMs` has failed in a way that it might not at another node. Nothing
+   * happens over TCP, or if the connection was opened after that request. To limit reconnects, nothing happens either
+   * if the connection is younger than `#stayMs`, which doubles each time.
    */
   leave(sentMs: number): void {
     this.#bypass?.leave(sentMs);
@@ -186,14 +188,14 @@ export class Member {
     return this.#connection?.open === true && !this.#connection.greeted;
   }
 
-  /** Connects ahead of the next requests, unless an attempt is running or has just failed. */
+  /** Connects to the member ahead of the next requests, unless a connection is open or opening, or has just failed. */
   prepare(): void {
     if (this.#connection?.open !== true && this.healthy) this.#connection = this.#dial();
   }
 
   /**
    * Ends the backoff after a failure, and reconnects. `isNewNetwork` means that the browser has just come online. A
-   * connection attempt from before may then hang, so it is given up.
+   * connection attempt that began before that may hang, so it is given up.
    */
   wake(isNewNetwork: boolean): void {
     const isWanted = this.#failures > 0 || this.dialling;
@@ -204,8 +206,8 @@ export class Member {
   }
 
   /**
-   * False during the backoff after a connection has failed. The router then prefers other members. Over TCP, a request
-   * that is sent anyway reconnects immediately. For a URL, it is turned away.
+   * False during the backoff after a connection has failed. The router then prefers other members. If a request is sent
+   * to this member anyway, it reconnects immediately over TCP, whereas for a URL it returns `closed` without trying.
    */
   get healthy(): boolean {
     if (this.#avoidUntilMs === 0) return true;
@@ -218,8 +220,9 @@ export class Member {
   request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
     if (this.#mustCheck(waiter)) return this.#hold(waiter);
     if (isUrgent && (this.#connection?.pending ?? 0) >= BUSY_PENDING) {
-      // The second connection has a long backoff, so after a failure the retry goes over the first connection. That is
-      // the one by which the router judges the member's health.
+      // Send an urgent request over a second connection, because the first is busy. The second connection has a long
+      // backoff, so if it fails, the request's retry goes over the first. Only the first connection's failures tell the
+      // router that the member is unhealthy.
       this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
       if (this.#bypass.healthy) return this.#bypass.request(message, deadlineMs, waiter);
     }

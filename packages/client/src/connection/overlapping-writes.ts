@@ -13,8 +13,8 @@ interface KeyWrites {
   /** The member that got the key's latest write. */
   member: Member | undefined;
   /**
-   * Whether any of the writes has been sent. It is false while `member` is holding them all back for a ping, so they
-   * can still move to another member.
+   * Whether any of the key's writes has been sent. It is false while the client is holding them all back until `member`
+   * has responded to a ping, so they can still move to another member.
    */
   isSent: boolean;
   /**
@@ -37,7 +37,10 @@ export class OverlappingWrites {
     return this.#keys.has(key);
   }
 
-  /** The member that the key's next write should go to, if there is one. */
+  /**
+   * The member that has the key's pending writes, and so should get its next write too. Undefined if there are none, or
+   * if none of them was sent yet and that member is slow.
+   */
   memberOf(key: number): Member | undefined {
     const writes = this.#keys.get(key);
     return writes?.isSent === true || writes?.member?.promptness.rank === 0 ? writes.member : undefined;

@@ -59,7 +59,8 @@ export class ProgressWatch {
     else this.#answerDueMs ??= nowMs + awaitedMs;
     if (this.#isEnding && nowMs - (this.#endingMs ??= nowMs) >= lingerMs) return "let go";
     if (dialling) return nowMs - this.#openedMs >= dialTimeoutMs ? `not reached in ${dialTimeoutMs} ms` : undefined;
-    // A request timed out and no byte arrived: connecting anew is faster than waiting for TCP to detect a broken connection.
+    // A request has timed out, and no byte has arrived since it was sent. Close the connection, because reconnecting is
+    // faster than waiting for TCP to detect that it is broken.
     if (this.#answerDueMs !== undefined && nowMs >= this.#answerDueMs) return "an expected response did not arrive";
     if (nowMs - this.#sentMs >= stallTimeoutMs) return `nothing was read by the other side for ${stallTimeoutMs} ms`;
     if (nowMs - this.#movedMs >= idleTimeoutMs) return `nothing was received for ${idleTimeoutMs} ms`;

@@ -85,7 +85,8 @@ const SIGNED_OUT_PAUSE_MS = 1_000;
 export class RawClient implements Transport {
   readonly state = new ClientState();
   /**
-   * The client's connections. It is public so that the modules in bulk/ can send requests that only some programs need.
+   * The client's connections. The field is public so that other modules can send requests that only some programs need,
+   * such as those of `kvorum import` and `kvorum export`.
    */
   readonly session: ClientSession;
   readonly #gathered: GatheredPuts;
@@ -95,11 +96,11 @@ export class RawClient implements Transport {
    */
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /**
-   * A random partition, whose first owner serves all watches of this client. It is drawn again after a watch has
+   * A random partition, whose first owner serves all watches of this client. Another is chosen after a watch has
    * failed.
    */
   #watchPartition: number | undefined;
-  /** When watches may try again after an `unauthorized` error, as when the user is signed out. */
+  /** The time, by `now()`, until which watches pause after an `unauthorized` error, as when the user is signed out. */
   #signInDueMs = 0;
 
   private constructor(session: ClientSession) {
@@ -126,8 +127,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * The second half of {@link connect}: gets the ring and connects to the members, through a given session. The
-   * simulator and the fake call this with sessions that have sockets of their own.
+   * Gets the ring and connects to the members, through a `ClientSession` that the caller has created. {@link connect}
+   * uses this, and so do the simulator and the fake cluster for tests, whose sessions have sockets of their own.
    */
   static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
     const { signal, timeoutMs } = options;
@@ -204,7 +205,8 @@ export class RawClient implements Transport {
   }
 
   async transact(operations: readonly Operation[], options: TransactOptions = {}): Promise<Transacted> {
-    // Checked here, because a member closes the connection of a client whose message is too large.
+    // Check the transaction's size and form before sending it, because a member closes the connection of a client whose
+    // message is too large.
     const refusal = transactionRefusal(operations, this.ring.valueBytesMax);
     if (refusal?.ok === false) throw errorOf(refusal.failure);
     const { idempotencyKey, reservation, affinity } = options;
@@ -431,7 +433,7 @@ export class RawClient implements Transport {
     const { valueBytesMax } = this.ring;
     if (length <= valueBytesMax) return;
     if (length <= Math.min(editBytesMax(valueBytesMax, heldBytes), documentBytesMax(valueBytesMax))) return;
-    // An operator may have raised the limit in the meantime; the new ring will tell.
+    // Have the ring fetched again soon. It carries the size limit, which an operator may have raised in the meantime.
     this.session.doubtRing();
     throw tooLarge(length, valueBytesMax);
   }

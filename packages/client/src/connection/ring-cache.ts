@@ -7,11 +7,11 @@ export class RingCache {
   readonly version: string;
   readonly partitions: number;
   /**
-   * The addresses of all members, because every member accepts any request and forwards it if necessary. Members whose address is not
-   * known yet are missing.
+   * The addresses of all members, including those that own no partition: every member accepts any request, and forwards
+   * it if necessary. Members whose address is not known yet are missing.
    */
   readonly members: readonly Address[];
-  /** Maximum size of a value in this cluster. */
+  /** The maximum size of a value in this cluster, in bytes. */
   readonly valueBytesMax: number;
   readonly #owners: readonly (readonly Address[])[];
 

@@ -11,24 +11,26 @@ import type { RingCache } from "./ring-cache.js";
 export const ANY_PARTITION = -1;
 const NOBODY: readonly Member[] = [];
 /**
- * An owner is preferred to the next one in the preference list, until it has this many more pending requests. So
- * concurrent writes of a key usually meet at one coordinator, which orders them, instead of becoming siblings or
- * needing a merge.
+ * The client prefers an owner to the next one in the preference list, until it has this many more requests pending
+ * there than at that next one. So concurrent writes of a key usually meet at one coordinator, which orders them,
+ * instead of becoming siblings or needing a merge.
  */
 const PREFERENCE = 16;
 /**
- * The load that is added for each step of a member's `Promptness.rank`, which is 0 unless the member is slow. It is so
- * large that a slow member comes after every other, however many requests those have.
+ * When the router compares members by their pending requests, it adds this many for each step of a member's
+ * `Promptness.rank`, which is 0 unless the member responds late. The number is so large that such a member comes after
+ * every other, however many requests those have.
  */
 const LOAD_OF_RANK = 1_000_000;
 /**
- * Reads are bundled at one member only until it has this many pending requests. Further reads go elsewhere, so that
- * several members work in parallel.
+ * The client sends successive reads to the same member, so that they share messages, only until that member has this
+ * many pending requests. Further reads go elsewhere, so that several members work in parallel.
  */
 const SHARED_LOAD_MAX = 32;
 /**
- * Once its reads have brought a member to `SHARED_LOAD_MAX`, the client counts as busy for its next so many choices of
- * a member for reads. See `chooseReader`.
+ * Once the client has `SHARED_LOAD_MAX` requests pending at the member that it reads from, it counts as busy for this
+ * many further choices of a member for reads. While busy, it fills the owners with reads one after another, instead of
+ * spreading them evenly, which costs the members less time for each read (`chooseReader`).
  */
 const BUSY_MESSAGES = 64;
 
@@ -96,9 +98,9 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, but for a register or a document. It takes the first connected owner that is not slow, however
-   * busy that is, because the other owners would only forward the request to it. If an owner is skipped by mistake, the
-   * cost is at most that one extra hop.
+   * Chooses the member for a request on a strongly consistent key or a document. It takes the first connected owner
+   * that is not slow, however busy that is, because the other owners would only forward the request to it. If an owner
+   * is skipped by mistake, the cost is at most that one extra hop.
    */
   chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
     let best: Member | undefined;
@@ -163,7 +165,11 @@ function rankOf({ promptness }: Member): number {
   return promptness.rank;
 }
 
-/** The rank of a slow member. One that is merely late keeps its roles, so the other owners would forward to it. */
+/**
+ * How slow a member is, for choosing a partition's first owner: its `Promptness.rank` if it has been judged slow, and
+ * otherwise 0. A member that is only late with a response counts as 0, because it still acts as the first owner, so the
+ * other owners would forward requests to it anyway.
+ */
 function slownessOf({ promptness }: Member): number {
   return promptness.isSlow ? promptness.rank : 0;
 }

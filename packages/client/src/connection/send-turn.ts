@@ -11,7 +11,10 @@ export class SendTurn {
   #flushes: (() => void)[] = [];
   #isScheduled = false;
 
-  /** Calls `run` once, before the connections send, so that what it writes is sent with the rest. */
+  /**
+   * Calls `run` once, just before the connections next send, so that the frames that it queues are sent with the
+   * others.
+   */
   before(run: () => void): void {
     this.#before.push(run);
     this.#schedule();
@@ -22,7 +25,10 @@ export class SendTurn {
     this.#schedule();
   }
 
-  /** Sends as soon as the current callback has returned, instead of waiting for the end of the event loop's turn. */
+  /**
+   * Lets the connections send as soon as the current callback has returned, instead of at the end of the event loop's
+   * turn.
+   */
   hurry(): void {
     nextTick(this.#end);
   }

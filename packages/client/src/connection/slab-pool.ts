@@ -1,6 +1,6 @@
 /**
- * A pool of buffers (slabs) into which frames are encoded. A connection has one only while it sends, so idle connections use no memory
- * for this.
+ * A pool of send buffers (slabs), into which frames are encoded. A connection holds a buffer only while it has
+ * something to send, so idle connections use no memory for them.
  */
 import { Writer, type TextCodec } from "@kvorum/core/client";
 
@@ -26,7 +26,7 @@ export class SlabPool {
     return this.#free.pop() ?? new Writer(this.text, SLAB_BYTES_FIRST);
   }
 
-  /** Call this only when the socket no longer reads the slab's memory. */
+  /** Returns a send buffer to the pool. Call this only when the socket no longer reads the buffer's memory. */
   giveBack(slab: Writer): void {
     if (this.#free.length >= SLABS_KEPT || slab.capacity > SLAB_BYTES_KEPT) return;
     slab.reset();

@@ -44,9 +44,12 @@ export class Tokens {
    * used, and the client acts as if it were signed out (I1285).
    */
   otherUser: string | undefined;
-  /** How often the token function has been called. */
+  /** How many times the token function has been called. */
   asks = 0;
-  /** The number of the latest call of the token function that has returned a token, as counted by `asks`. */
+  /**
+   * The sequence number of the latest call of the token function that has returned a token. The first call has the
+   * number 1.
+   */
   answered = 0;
   /** The user that this client belongs to: the `sub` claim of its first grant. */
   user: string | undefined;

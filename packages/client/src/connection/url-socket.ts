@@ -5,8 +5,8 @@ import type { StandardWebSocket } from "../base/platform/types.js";
 /** The largest WebSocket message that members accept. Longer data is split into pieces of this size. */
 export const PIECE_BYTES = 64 * 1024;
 /**
- * The most that is put into the WebSocket's own buffer, because browsers close a WebSocket whose buffer is full.
- * Further frames stay in the connection's queue, which has a limit of its own.
+ * The most bytes that are put into the WebSocket's own send buffer, because browsers close a WebSocket whose buffer is
+ * full. Further frames stay in the connection's queue, which has a limit of its own.
  */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /** How often a full WebSocket buffer is polled, because there is no event for when it has drained. */
