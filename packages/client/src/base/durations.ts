@@ -5,7 +5,10 @@
 import { parseDuration, parseLifetime } from "@kvorum/core/client";
 import { ValidationError } from "./errors.js";
 
-/** A number in the unit that the option names, or a text with its own unit, such as `"200ms"`, `"90s"`, `"1h30m"` or `"7d"`. */
+/**
+ * A number in the unit that the option names, or a text with its own unit, such as `"200ms"`, `"90s"`, `"1h30m"` or
+ * `"7d"`.
+ */
 export type Duration = number | string;
 
 /**

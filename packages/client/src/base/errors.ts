@@ -1,6 +1,6 @@
 /**
- * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write may have had an
- * effect.
+ * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write
+ * may have had an effect.
  */
 import {
   NO_VALUE,
@@ -236,8 +236,8 @@ export interface Unmerged {
 }
 
 /**
- * The key has several versions, and the resolver leaves the choice to a person. Choose or merge them, then `put` the result with
- * `context`. `bucket.isConflict(error)` gives a caught error the type of the bucket's values.
+ * The key has several versions, and the resolver leaves the choice to a person. Choose or merge them, then `put` the
+ * result with `context`. `bucket.isConflict(error)` gives a caught error the type of the bucket's values.
  */
 export class ConflictError<T = unknown> extends SiblingsError<T> implements Unmerged {
   override readonly name = "ConflictError";

@@ -39,7 +39,10 @@ interface Said {
   readonly members?: number | undefined;
 }
 
-/** The node in the program's own process has left its cluster or failed. No other node can be asked, so a retry cannot succeed. */
+/**
+ * The node in the program's own process has left its cluster or failed. No other node can be asked, so a retry cannot
+ * succeed.
+ */
 export class NodeEndedError extends KvorumError {
   constructor(why: string, details: KvorumErrorDetails = {}) {
     super("stopping", why, details);

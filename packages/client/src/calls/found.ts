@@ -1,6 +1,6 @@
 /**
- * The results of reads. The type tells the program whether it must handle conflicts: one value, or a list of siblings without a `value`
- * field.
+ * The results of reads. The type tells the program whether it must handle conflicts: one value, or a list of siblings
+ * without a `value` field.
  */
 import type { Trace } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -24,7 +24,9 @@ export interface Resolved<T> {
    * was merged from several versions expires when the last of them does.
    */
   readonly expires?: number;
-  /** The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none. */
+  /**
+   * The paths at which `resolvers.fields()` chose a value without knowing who had changed it; absent if there are none.
+   */
   readonly guessed?: readonly string[];
   /** The trace of the request, if the call had the option `explain`. */
   readonly trace?: Trace;

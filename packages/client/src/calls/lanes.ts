@@ -1,6 +1,9 @@
 /** Runs the requests of a bulk call with limited concurrency, so that they do not overload the nodes. */
 
-/** Calls `work` for each item, at most `width` at a time, and returns the results in the order of `items`. `work` must not reject. */
+/**
+ * Calls `work` for each item, at most `width` at a time, and returns the results in the order of `items`. `work` must
+ * not reject.
+ */
 export async function inLanes<T, R>(items: readonly T[], width: number, work: (item: T) => Promise<R>): Promise<R[]> {
   const results = new Array<R>(items.length);
   let next = 0;

@@ -1,4 +1,6 @@
-/** Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page. */
+/**
+ * Lists, page by page. The next page is requested when the program has consumed the last one, so memory holds one page.
+ */
 import { sharedLimits } from "@kvorum/core/client";
 import type { CallOptions as RawCallOptions } from "../port/request-options.js";
 import type { PageQuery, Transport } from "../port/transport.js";
@@ -75,8 +77,8 @@ export async function* keysOf(
 }
 
 /**
- * Keys with several versions, as reported by the members that can be reached. The list may still contain a key that was resolved a
- * moment ago.
+ * Keys with several versions, as reported by the members that can be reached. The list may still contain a key that was
+ * resolved a moment ago.
  */
 export async function* conflictsOf(
   transport: Transport,

@@ -1,6 +1,6 @@
 /**
- * Applies a bucket's codec and resolver. If either fails, the error carries the key and the siblings, so that the program can recover
- * them.
+ * Applies a bucket's codec and resolver. If either fails, the error carries the key and the siblings, so that the
+ * program can recover them.
  */
 import { copyOf } from "#platform";
 import { namesOfPointer } from "@kvorum/core/client";
@@ -200,7 +200,8 @@ function siblingOf<T>({ dot, timestamp, expires, contentType, clock, origin }: R
 
 /**
  * Merges several siblings into one value with `resolve`.
- * @throws ConflictError if the resolver leaves the choice to a person, ResolverError if it fails. Both carry the siblings.
+ * @throws ConflictError if the resolver leaves the choice to a person, ResolverError if it fails. Both carry the
+ * siblings.
  */
 export function resolved<T>(resolve: Resolver<T>, read: Conflicted<T>): T {
   const { trouble } = read;

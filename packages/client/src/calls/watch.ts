@@ -1,4 +1,7 @@
-/** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
+/**
+ * The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so
+ * memory holds one page.
+ */
 import { cursorAfter, sharedLimits, sortProblem, keyProblem, type WatchQuery } from "@kvorum/core/client";
 import { failureReasonOf, ValidationError, type KvorumError } from "../base/errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../base/key.js";

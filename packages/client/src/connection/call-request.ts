@@ -21,8 +21,8 @@ export interface CallRequest<T> {
   /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
   readonly isOfDocument?: boolean | undefined;
   /**
-   * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
-   * idempotency key (I72).
+   * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes
+   * with an idempotency key (I72).
    */
   readonly isRepeatable: boolean;
   /**

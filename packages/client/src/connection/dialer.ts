@@ -1,4 +1,7 @@
-/** Checks the seeds of a client, and chooses how it reaches members: over TCP at their peer ports, or over WebSockets at URLs. */
+/**
+ * Checks the seeds of a client, and chooses how it reaches members: over TCP at their peer ports, or over WebSockets at
+ * URLs.
+ */
 import type { Address } from "@kvorum/core/client";
 import { peerSockets, warn, webSockets } from "#platform";
 import { parseAddress } from "./address.js";

@@ -1,6 +1,7 @@
 /**
- * Gathers the puts that one `putMany` begins in the same turn of the event loop into one message for each member. This is the
- * last step before the connection, so each value still has its own operation id, retries, trace and result (I141).
+ * Gathers the puts that one `putMany` begins in the same turn of the event loop into one message for each member. This
+ * is the last step before the connection, so each value still has its own operation id, retries, trace and result
+ * (I141).
  */
 import type { Address, KeyId, PutEntry, PutReceipt } from "@kvorum/core/client";
 import { nextTurn } from "#platform";

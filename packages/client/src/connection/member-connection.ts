@@ -212,7 +212,10 @@ export class MemberConnection {
     return this.#held?.length ?? this.#waiters.size;
   }
 
-  /** Sends a request and registers its waiter. If the result is not `taken`, nothing was sent and the waiter will not be called. */
+  /**
+   * Sends a request and registers its waiter. If the result is not `taken`, nothing was sent and the waiter will not be
+   * called.
+   */
   request(message: Message, deadlineMs: number, waiter: Waiter): SendResult {
     if (this.#held !== undefined) {
       this.#held.push(waiter);

@@ -1,6 +1,6 @@
 /**
- * Decides when a connection has made no progress for too long: it does not connect, or its peer reads nothing, sends nothing, or does
- * not close. It is checked at intervals, so sending a frame does not read a clock.
+ * Decides when a connection has made no progress for too long: it does not connect, or its peer reads nothing, sends
+ * nothing, or does not close. It is checked at intervals, so sending a frame does not read a clock.
  */
 import { sharedLimits } from "@kvorum/core/client";
 

@@ -1,6 +1,6 @@
 /**
- * The client that works with bytes: get, put and delete over the peer protocol, sent directly to an owner of the key (Dynamo §6.4). It
- * does not decode values or resolve siblings; the typed client does that on top of it.
+ * The client that works with bytes: get, put and delete over the peer protocol, sent directly to an owner of the key
+ * (Dynamo §6.4). It does not decode values or resolve siblings; the typed client does that on top of it.
  */
 import {
   documentBytesMax,
@@ -196,8 +196,8 @@ export class RawClient implements Transport {
   }
 
   /**
-   * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
-   * at the same time remains.
+   * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that
+   * another client writes at the same time remains.
    */
   async delete(bucket: string, key: Key, options: DeleteOptions = {}): Promise<WriteResult> {
     const address = this.keyOf(bucket, key, options);

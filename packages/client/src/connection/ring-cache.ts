@@ -1,4 +1,7 @@
-/** A client's copy of the ring: the addresses of each partition's owners, so that requests go directly to a replica (Dynamo §6.4). */
+/**
+ * A client's copy of the ring: the addresses of each partition's owners, so that requests go directly to a replica
+ * (Dynamo §6.4).
+ */
 import { MalformedError, type Address, type RingTable } from "@kvorum/core/client";
 import { isAddress } from "./address.js";
 
@@ -15,7 +18,10 @@ export class RingCache {
   readonly valueBytesMax: number;
   readonly #owners: readonly (readonly Address[])[];
 
-  /** @throws MalformedError for an invalid table: its number of partitions is not a power of two, or an owner is not a member. */
+  /**
+   * @throws MalformedError for an invalid table: its number of partitions is not a power of two, or an owner is not a
+   * member.
+   */
   constructor(table: RingTable) {
     const partitions = table.owners.length;
     if (partitions === 0 || (partitions & (partitions - 1)) !== 0) {

@@ -1,6 +1,6 @@
 /**
- * Chooses the member for a request: an owner of the partition if one can be reached, otherwise any member (Dynamo §6.4, client-driven
- * coordination).
+ * Chooses the member for a request: an owner of the partition if one can be reached, otherwise any member (Dynamo §6.4,
+ * client-driven coordination).
  */
 import type { Address } from "@kvorum/core/client";
 import { Member } from "./member.js";

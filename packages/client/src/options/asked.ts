@@ -1,4 +1,7 @@
-/** Turns the options of a call into the form that transports take. An option that the call does not set comes from the bucket. */
+/**
+ * Turns the options of a call into the form that transports take. An option that the call does not set comes from the
+ * bucket.
+ */
 import { contextBytes } from "../base/results/context-text.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../port/request-options.js";
 import { resolverRules } from "../values/merging/rules.js";

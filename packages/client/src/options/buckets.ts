@@ -141,8 +141,8 @@ export interface BucketDefaults {
 
 export interface BucketOptions<T, In = never> extends BucketDefaults, BucketModel {
   /**
-   * Converts values to bytes and back, and so determines `T`: `json()`, `text()`, `bytes()`, `msgpack()`, each with or without a schema,
-   * or your own codec.
+   * Converts values to bytes and back, and so determines `T`: `json()`, `text()`, `bytes()`, `msgpack()`, each with or
+   * without a schema, or your own codec.
    */
   readonly codec: Codec<T, In>;
   /**

@@ -1,6 +1,6 @@
 /**
- * Publishes each request on a `diagnostics_channel`, at its start and at its end. Without a subscriber this costs nothing
- * (docs/reference/tracing.md).
+ * Publishes each request on a `diagnostics_channel`, at its start and at its end. Without a subscriber this costs
+ * nothing (docs/reference/tracing.md).
  */
 import type { BucketEdit, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { tracer } from "#platform";
@@ -18,8 +18,8 @@ import { TransportAround } from "./around.js";
 import type { ConflictQuery, EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
 
 /**
- * Name of the tracing channel. Node's `tracingChannel` derives the names of its events: `tracing:kvorum.request:start`, `…:asyncEnd`,
- * `…:error`.
+ * Name of the tracing channel. Node's `tracingChannel` derives the names of its events: `tracing:kvorum.request:start`,
+ * `…:asyncEnd`, `…:error`.
  */
 export const REQUEST_CHANNEL = "kvorum.request";
 

@@ -1,6 +1,6 @@
 /**
- * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP or a WebSocket (raw-client.ts),
- * call a node in the same process (node-transport.ts), or wrap another transport.
+ * The interface on which buckets are built: requests with keys and values as bytes. Implementations send them over TCP
+ * or a WebSocket (raw-client.ts), call a node in the same process (node-transport.ts), or wrap another transport.
  */
 import type {
   BucketEdit,
@@ -92,8 +92,8 @@ export interface RangePage {
 }
 
 /**
- * Every call rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not modify the bytes that they
- * pass until the call has settled.
+ * Every call rejects with a {@link KvorumError} or with the reason of the caller's signal. Callers must not modify the
+ * bytes that they pass until the call has settled.
  */
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */

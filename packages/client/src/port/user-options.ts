@@ -47,13 +47,14 @@ export interface WriteOptions extends CallOptions, ExplainOptions {
   /** How many replicas must store the write durably. */
   readonly w?: QuorumArg | undefined;
   /**
-   * `false`: only the key's primary replicas count. `true` (default): a fallback may store the write for an unreachable primary and
-   * deliver it later.
+   * `false`: only the key's primary replicas count. `true` (default): a fallback may store the write for an unreachable
+   * primary and deliver it later.
    */
   readonly sloppy?: boolean | undefined;
   /**
-   * The context of the read or write that this one is based on: the versions that it covers are replaced. If it is present but undefined, the read found
-   * nothing, and a delete removes nothing. Without the option, a delete removes what a quorum read sees now.
+   * The context of the read or write that this one is based on: the versions that it covers are replaced. If it is
+   * present but undefined, the read found nothing, and a delete removes nothing. Without the option, a delete removes
+   * what a quorum read sees now.
    */
   readonly context?: string | undefined;
   /**
@@ -80,9 +81,10 @@ export interface PutOptions extends Omit<WriteOptions, "context"> {
   /** When the value expires, in milliseconds since the epoch; instead of `ttl`. */
   readonly expires?: number | undefined;
   /**
-   * The context of the read or write that this one is based on: this write replaces exactly the versions that it covers. Without a context it replaces this
-   * client's own earlier writes of the key, and nothing that others wrote. If it is present but `undefined` or `null`, the read found nothing:
-   * the write replaces nothing, and becomes a sibling of what is there. So you can pass `found?.context`.
+   * The context of the read or write that this one is based on: this write replaces exactly the versions that it
+   * covers. Without a context it replaces this client's own earlier writes of the key, and nothing that others wrote.
+   * If it is present but `undefined` or `null`, the read found nothing: the write replaces nothing, and becomes a
+   * sibling of what is there. So you can pass `found?.context`.
    */
   readonly context?: string | null | undefined;
 }

@@ -1,7 +1,7 @@
 /**
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause,
- * until the call's deadline. Every write has an idempotency key, by which the nodes recognize a retry and do not apply it
- * a second time (I72). SPEC.md lists the exceptions, such as a network partition.
+ * until the call's deadline. Every write has an idempotency key, by which the nodes recognize a retry and do not apply
+ * it a second time (I72). SPEC.md lists the exceptions, such as a network partition.
  */
 import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";

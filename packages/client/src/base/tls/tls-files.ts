@@ -1,6 +1,6 @@
 /**
- * Checks the TLS files of a member or client when they are loaded. OpenSSL loads nearly anything, and the fault would show
- * only later, on the other side of a connection and without the file's name.
+ * Checks the TLS files of a member or client when they are loaded. OpenSSL loads nearly anything, and the fault would
+ * show only later, on the other side of a connection and without the file's name.
  */
 import type { X509Certificate } from "node:crypto";
 import { warn } from "../platform/node-warn.js";

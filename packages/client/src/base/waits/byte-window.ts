@@ -1,4 +1,6 @@
-/** Limits how many bytes are being sent or received at once. Calls that find no room wait in the order of their arrival. */
+/**
+ * Limits how many bytes are being sent or received at once. Calls that find no room wait in the order of their arrival.
+ */
 
 interface Waiting {
   readonly bytes: () => number;

@@ -1,6 +1,6 @@
 /**
- * The deadline of one call. Every wait of the call ends when its time is over, when the caller aborts it, or when the client is closed.
- * So a function of the program that never settles blocks only its own call.
+ * The deadline of one call. Every wait of the call ends when its time is over, when the caller aborts it, or when the
+ * client is closed. So a function of the program that never settles blocks only its own call.
  */
 import { TimeoutError, type KvorumErrorDetails, type Wait } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";

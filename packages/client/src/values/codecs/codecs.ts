@@ -26,8 +26,8 @@ type Options = SchemaOptions & NumberOptions;
  * type, which the schema must also accept as input, and writes accept its input type too. Without a schema, the client
  * does not check that values have the type `T`.
  *
- * A write rejects values that JSON would change, such as a Map, a Date or NaN. An integer that a JavaScript number would
- * round, such as an ID of 19 digits, is read as a bigint.
+ * A write rejects values that JSON would change, such as a Map, a Date or NaN. An integer that a JavaScript number
+ * would round, such as an ID of 19 digits, is read as a bigint.
  */
 export function json<T>(options?: NumberOptions): Codec<T>;
 export function json<In, Out extends In>(

@@ -1,6 +1,6 @@
 /**
- * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, and a check
- * ends when they exceed a fixed multiple of the value's size. So its time is linear, whatever the schema.
+ * Checks values against a bucket's JSON Schema, with Ajv (decision 113). Each part of a check counts its steps, and a
+ * check ends when they exceed a fixed multiple of the value's size. So its time is linear, whatever the schema.
  */
 import { canonicalJson, type Json, type SchemaValidator, type Violation } from "@kvorum/core/client";
 import type { ValidateFunction } from "ajv";

@@ -82,7 +82,10 @@ export const ofWrites = new Share(0.3);
 export const ofEdits = new Share(0.2);
 const shares = [ofReads, ofWrites, ofEdits];
 
-/** Drops what is remembered for a context. The simulator's clients share one process, and use this to act as separate ones. */
+/**
+ * Drops what is remembered for a context. The simulator's clients share one process, and use this to act as separate
+ * ones.
+ */
 export function forgetContext(context: string): void {
   for (const { young, old } of shares) {
     young.delete(withoutReadName(context));

@@ -1,4 +1,7 @@
-/** The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common types. */
+/**
+ * The resolvers of this client: three-way, merge, last write wins, custom and manual, and ready-made merges for common
+ * types.
+ */
 import { historyOf } from "../merging/conflicted.js";
 import { resolverRules } from "../merging/rules.js";
 import { canonical, compareText } from "./canonical.js";

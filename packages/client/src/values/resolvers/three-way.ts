@@ -1,4 +1,6 @@
-/** Merges like git: what one side changed stays, and only a path that several changed in different ways is a conflict. */
+/**
+ * Merges like git: what one side changed stays, and only a path that several changed in different ways is a conflict.
+ */
 import { mergeRulesProblem, type MergeRules, type OpenPath } from "@kvorum/core/client";
 import { refuseUnlisted } from "../../base/unknown-options.js";
 import { ConflictError, ValidationError } from "../../base/errors.js";
