@@ -26,7 +26,10 @@ export const writeComputations: readonly Computation<unknown, unknown>[] = [
   WRITE_SIBLINGS,
 ];
 
-/** These only show a state, so the node keeps their results for its next reader (decision 117). */
+/**
+ * The computations that only read a key's state. The node caches their results for the next reader of the same state
+ * (decision 117).
+ */
 export const readComputations: readonly Computation<never, unknown>[] = [
   MERGE_READ,
   SHOW_ITEM,

@@ -1,4 +1,7 @@
-/** Lets the readers of one state share a merge in a worker process: one that is kept, or one that still runs (I2525). */
+/**
+ * Lets all readers of the same state of a key share one merge by a worker process. A reader gets the cached result, or
+ * waits for the merge that is already running (I2525).
+ */
 import { setImmediate } from "node:timers";
 import {
   KeptMerge,
@@ -29,7 +32,7 @@ export function sharingMerges(offload: Offload, kept: KeptMerges): Offload {
       // If all readers have given up, another merge may run under this digest by now.
       if (running.get(digest) === merge) running.delete(digest);
       const result = new KeptMerge(outcome, input);
-      // A worker's failure may be due to its load, so the next reader tries again.
+      // A failure is not cached: it may be due to the worker's load, so the next reader tries again.
       if (outcome.ok) kept.keep(digest, result);
       for (const reader of readers) answer(reader, result);
       readers.clear();
@@ -62,7 +65,10 @@ export function sharingMerges(offload: Offload, kept: KeptMerges): Offload {
   };
 }
 
-/** The copy is made only when the reader's turn comes, so that those for many readers are not all in memory at once. */
+/**
+ * Gives a reader its own copy of the result. The copy is made only when that reader's callback runs, so that the copies
+ * for many readers are not all in memory at once.
+ */
 function answer({ input, done }: Reader, result: KeptMerge): void {
   setImmediate(() => done(result.copyFor(input) as Outcome<unknown>));
 }
