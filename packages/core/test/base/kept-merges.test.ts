@@ -64,7 +64,8 @@ it("I2527: no reader can change what another gets", () => {
   );
   const { versions } = forked({ text }, sides).read();
   const expected = showDocument(versions, {}, hashing) as ShownDocument;
-  const [json, bytes] = [printJson(expected.value), expected.bytes.slice()];
+  const json = printJson(expected.value);
+  const bytes = expected.bytes.slice();
   expect(json).toContain('"__proto__":{"price":1.50}');
   show(readAgain(versions)).bytes.fill(0);
   for (let reader = 0; reader < 2; reader++) {

@@ -1,11 +1,11 @@
 /** Readers share a merge that runs in a worker process, and each may give up alone (I2525). */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { KeptMerges, NOT_COMPUTED, ok, type MergeInput, type Offload, type Outcome } from "@kvorum/core";
+import { KeptMerges, NOT_COMPUTED, ok, type Offload, type Outcome } from "@kvorum/core";
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../../core/test/primitives.js";
 import { sharingMerges } from "../../src/runtime/workers/shared-merges.js";
 
-const MERGE = { name: "merge", weightOf: (_: MergeInput) => 1, run: () => ok({ list: [0] }) };
+const MERGE = { name: "merge", weightOf: () => 1, run: () => ok({ list: [0] }) };
 const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 
 function start() {
@@ -37,7 +37,8 @@ it("those who come during the merge and after it each get a copy", async () => {
 
 it("the merge goes on until its last reader has given up", async () => {
   const { merges, read } = start();
-  const [first, second] = [read(), read()];
+  const first = read();
+  const second = read();
   first.cancel();
   expect(merges[0]?.isCancelled).toBe(false);
   second.cancel();
