@@ -36,7 +36,7 @@ export { PATCH_VALUE } from "./merging/write/patching.js";
 export { stepTo, takeApart } from "./merging/values/shapes.js";
 export { hasReceipt, withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
-export { namesOfPointer } from "./merging/values/paths.js";
+export { namesOfPointer, pointerOf } from "./merging/values/paths.js";
 export { RuleCheck } from "./merging/write/rule-check.js";
 export { startIn } from "./merging/write/derived.js";
 export { changesOfWrite } from "./merging/record/earlier-values.js";

@@ -72,7 +72,7 @@ export class KvorumError extends Error {
   readonly effect: Effect;
   /** The trace of the request, if the call had `explain: true` and a node responded. */
   declare readonly trace?: Trace;
-  /** If the cluster has refused a value with `bad-value`: what is wrong with it, by JSON Pointer. */
+  /** If the client's schema or the cluster has refused a write with `bad-value`: what is wrong with it, by JSON Pointer. */
   declare readonly issues?: readonly Issue[];
   /**
    * The first 100 items that a list has skipped because they could not be decoded or resolved. It is set on the error

@@ -3,12 +3,13 @@
  * program can recover them.
  */
 import { copyOf } from "#platform";
-import { namesOfPointer } from "@kvorum/core/client";
+import { namesOfPointer, pointerOf } from "@kvorum/core/client";
 import type { Codec } from "../values/codecs/codec.js";
 import type { Source } from "../values/codecs/edits/source.js";
 import { schemaOf } from "../values/codecs/merge-aids.js";
 import { givesOwnBytes } from "../values/codecs/own-bytes.js";
 import { encodeWith, readWith } from "../values/codecs/rounded.js";
+import { pathOf, SchemaIssues } from "../values/codecs/schema-issues.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../base/errors.js";
 import { isBytes } from "../base/is-bytes.js";
 import { historyOf, type Conflicted } from "../values/merging/conflicted.js";
@@ -134,7 +135,11 @@ export function accepted<T>(
 }
 
 export function refuseValue(cause: unknown, advice = ""): never {
-  throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}${advice}`, { cause });
+  const issues =
+    cause instanceof SchemaIssues
+      ? cause.issues.map((issue) => ({ path: pointerOf(pathOf(issue).map(String)), message: issue.message }))
+      : undefined;
+  throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}${advice}`, { cause, issues });
 }
 
 /**

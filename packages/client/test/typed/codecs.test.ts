@@ -64,6 +64,24 @@ describe("a codec", () => {
     expect(() => json({} as typeof even)).toThrow(/Standard Schema/);
   });
 
+  test("with a schema lists the issues of a refused write by JSON Pointer, as the cluster does", async () => {
+    const kv = await fake();
+    const schema = z.object({ counts: z.record(z.string(), z.int().min(0, "negative")) });
+    const carts = kv.documents("carts", { schema });
+    const stock = kv.consistentBucket("stock", { schema });
+    const value = { counts: { "a/b": -1 } };
+    for (const write of [
+      () => carts.put("k", value),
+      () => carts.patch("k", value),
+      () => carts.update("k", () => value),
+      () => stock.put("k", value),
+      () => stock.patch("k", value),
+      () => kv.transaction((tx) => tx.put(stock, "k", value)),
+    ]) {
+      expect((await rejection(write())).issues).toEqual([{ path: "/counts/a~1b", message: "negative" }]);
+    }
+  });
+
   test("for bytes returns them unchanged, and copies what it gets", async () => {
     const blobs = (await fake()).bucket("blobs", { codec: bytes("image/png"), resolve: resolvers.lww() });
     const given = new Uint8Array([0, 255, 1]);
