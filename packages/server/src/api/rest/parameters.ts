@@ -10,6 +10,7 @@ import {
   parseQuorumArg,
 } from "@kvorum/core";
 import type { KeyNames, PurgeScope, QuorumArg } from "@kvorum/core";
+import { parseDot } from "@kvorum/core/client";
 import type { RestContext, Exchange } from "./exchange.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
@@ -33,6 +34,8 @@ export interface QuorumParameters {
   readonly rebase: boolean;
   /** Set for an update that queues with the key's other updates: for how long its attempts have been losing races. */
   readonly lostForMs: number | undefined;
+  /** The dot of the one sibling that the write of a document edits, instead of the merge of all siblings. */
+  readonly only: string | undefined;
   readonly touch: boolean;
   readonly restore: boolean;
   /**
@@ -45,8 +48,8 @@ export interface QuorumParameters {
 
 const PLACE_OF_BUCKET = 3;
 const WRITE_PARAMETERS = ["sort", "r", "w", "sloppy", "timeout", "explain", "siblings"] as const;
-const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase", "lostFor", "restore"] as const;
-const PATCH_PARAMETERS = [...WRITE_PARAMETERS, "touch"] as const;
+const PUT_PARAMETERS = [...WRITE_PARAMETERS, "rebase", "lostFor", "only", "restore"] as const;
+const PATCH_PARAMETERS = [...WRITE_PARAMETERS, "only", "touch"] as const;
 const DELETE_PARAMETERS = [...WRITE_PARAMETERS, "purge"] as const;
 const PURGE_SCOPES = { false: undefined, true: "key", prefix: "prefix" } as const;
 const READ_PARAMETERS = [...WRITE_PARAMETERS, "local"] as const;
@@ -131,6 +134,7 @@ export function quorumParametersOf(
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
   if (isRead || quorum.siblings === "document") return quorum;
   if (quorum.rebase) throw new ProblemError("bad-parameter", "rebase=true needs siblings=document");
+  if (quorum.only !== undefined) throw new ProblemError("bad-parameter", "only needs siblings=document");
   if (query.get("siblings") === undefined) return quorum;
   throw new ProblemError(
     "bad-parameter",
@@ -162,11 +166,19 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
     siblings: oneOf(query, "siblings", siblingsAnswers, "all"),
     rebase: flag(query, "rebase", false),
     lostForMs: query.has("lostFor") ? wholeNumber(query, "lostFor", { least: 0, most: 600_000, unless: 0 }) : undefined,
+    only: onlyOf(query),
     touch: flag(query, "touch", false),
     restore: isRestore(exchange, query, bucket),
     purge: PURGE_SCOPES[oneOf(query, "purge", ["false", "true", "prefix"], "false")],
     timeoutMs: timeoutOf(exchange, query),
   };
+}
+
+/** The key's owner would ignore a malformed dot, and the write would then replace the siblings that it should keep. */
+function onlyOf(query: Query): string | undefined {
+  const only = query.get("only");
+  if (only === undefined || parseDot(only) !== undefined) return only;
+  throw new ProblemError("bad-parameter", `only is the dot of a sibling in the envelope, not ${quote(only)}`);
 }
 
 /**

@@ -142,11 +142,11 @@ test("described parameters are accepted, and others are refused", async () => {
       (one) => one.in === "query" && isBare && isServed(one.name),
     )) {
       const { type, enum: words } = schema as { readonly type?: string; readonly enum?: readonly string[] };
-      const value = type === "boolean" ? "true" : (words?.at(-1) ?? "1");
+      const value = type === "boolean" ? "true" : (words?.at(-1) ?? (name === "only" ? "0123456789ab.1.1:1" : "1"));
       const required = { "/v1/ring": "bucket=1&key=1", "/v1/cluster/plan": "change=join&name=n9&zone=z&weight=1" }[
         path
       ];
-      const pair = required ?? `${name}=${value}${name === "rebase" ? "&siblings=document" : ""}`;
+      const pair = required ?? `${name}=${value}${["rebase", "only"].includes(name) ? "&siblings=document" : ""}`;
       // A touch needs more than this fake has. clients/python/tests/test_backend.py uses it.
       if (name === "touch") continue;
       const headers = method === "patch" ? { "content-type": "application/merge-patch+json" } : {};

@@ -256,3 +256,24 @@ describe("I1590: an update with an idempotency key", () => {
     expect(await sell("d", { "kvorum-attempt": "2" })).toBe(412);
   });
 });
+
+describe("I633: a write with `only`", () => {
+  test.each([false, true])("edits one sibling and keeps the other (the read is forgotten: %s)", async (forgets) => {
+    const [at, stale] = await staleForm({ a: 0, b: 0 }, [{ a: 1, b: 0 }], false);
+    await save(at, { a: 0, b: 0 }, { a: 0, b: 1 }, stale);
+    const siblingsIn = (read: Answer): { dot: string; value: string }[] =>
+      (read.json() as { siblings: { dot: string; value: string }[] }).siblings;
+    const read = await ask("GET", at, "", ENVELOPE);
+    const only = `${at}&only=${siblingsIn(read)[1]?.dot}`;
+    if (forgets) vi.spyOn(RecentStates.prototype, "of").mockImplementation(function* () {});
+    await ask("PATCH", only, '{"increment":{"/n":1}}', PATCH);
+    await save(only, { a: 0, b: 1 }, { a: 0, b: 2 }, contextOf(read));
+    const after = await ask("GET", at, "", ENVELOPE);
+    expect(JSON.parse(siblingsIn(after)[0]?.value ?? "")).toEqual({ a: 1, b: 0 });
+    expect(await shown(at)).toEqual([{ a: 1, b: 2, n: 1 }, {}]);
+  });
+
+  test.each(["siblings=document&only=1", "only=0123456789ab.1.1:1"])("is rejected as ?%s", async (query) => {
+    expect((await ask("PUT", `kv/s/only?${query}`, "{}")).status).toBe(400);
+  });
+});

@@ -98,7 +98,9 @@ export function refuseSave(contentType: string | undefined): void {
 export function submitDocument(exchange: Exchange, names: KeyNames, write: Write, what: Written): void {
   const { clock } = exchange.api;
   const deadlineAtMs = clock.monotonicMs() + write.quorum.timeoutMs;
-  const answer = asked<PutDone>(writing(exchange, write, what)).then(
+  const { only } = write.quorum;
+  const edit = only === undefined ? what : { ...what, document: what.document && { ...what.document, only } };
+  const answer = asked<PutDone>(writing(exchange, write, edit)).then(
     (done) => answerDone(exchange, names, done, what),
     async (error: unknown) => {
       if (!(error instanceof NodeFailure)) throw error;

@@ -208,6 +208,12 @@ export const lostFor = query(
     "attempt. The read then waits for its turn among the updates of the key. It needs the write permission",
   { type: "integer", minimum: 0 },
 );
+export const only = query(
+  "only",
+  "With siblings=document: the dot of the one sibling that the write edits, instead of the merged value. The other " +
+    "siblings stay. Use it if your own validation rejects the merged value",
+  { type: "string" },
+);
 export const touch = query(
   "touch",
   "Change only the expiry of a document or of a consistent value, to that in Kvorum-TTL or Kvorum-Expires. The body is ignored",
