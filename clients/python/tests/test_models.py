@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 
 import pytest
 from faulty import fails
-from pydantic import BaseModel, Field, HttpUrl
+from pydantic import BaseModel, Field, HttpUrl, model_validator
 
 import kvorum
 
@@ -169,3 +169,109 @@ def test_the_nodes_enforce_an_ordinary_model_on_every_client(kv, name):
         assert (caught.value.code, caught.value.effect) == ("bad-value", "none")
         assert [issue.path for issue in caught.value.issues] == [f"/{field}"]
     assert "schema" not in kv.configure(name, schema=None)
+
+
+class Span(BaseModel):
+    start: int
+    end: int
+    note: str = ""
+
+    @model_validator(mode="after")
+    def is_ordered(self):
+        if self.start > self.end:
+            raise ValueError("it ends before it starts")
+        return self
+
+
+LATE, SHORT = Span(start=7, end=9), Span(start=1, end=3)
+
+
+@pytest.fixture
+def spans(kv, name):
+    """The key "a" has two valid changes, which merge into a span from 7 to 3."""
+    spans = kv.documents(name, model=Span)
+    spans.put("a", Span(start=1, end=9), ttl=1000)
+    for read, edit in [(spans.get("a"), LATE), (spans.get("a"), SHORT)]:
+        spans.put("a", edit, base=read)
+    return spans
+
+
+def versions_in(found):
+    (conflict,) = found.conflicts
+    assert conflict.path == ""
+    return [Span(**each.value) for each in conflict.candidates]
+
+
+def with_note(span, note):
+    return span.model_copy(update={"note": note})
+
+
+def test_a_refused_merge_reads_as_the_newest_valid_version(kv, name, spans):
+    for found in [spans.get("a"), *spans.get_many(["a"]), *spans.entries()]:
+        assert (found.value, versions_in(found)) == (SHORT, [LATE, SHORT])
+
+    class LongSpan(Span):
+        end: int = Field(ge=5)
+
+    found = kv.documents(name, model=LongSpan).get("a")
+    assert (found.value.end, versions_in(found)) == (9, [SHORT, LATE])
+    with fails("bad-value", "/name"):
+        kv.documents(name, model=User).get("a")
+
+
+@pytest.mark.parametrize("way", ["update", "patch", "base", "context"])
+def test_an_edit_of_a_refused_merge_keeps_the_other_version(spans, way):
+    def edit(**fields):
+        read = spans.get("a")
+        if way == "update":
+            spans.update("a", lambda span: span.model_copy(update=fields))
+        elif way == "patch":
+            spans.patch("a", fields)
+        else:
+            spans.put("a", read.value.model_copy(update=fields), **{way: read if way == "base" else read.context})
+        return spans.get("a")
+
+    assert versions_in(edit(note="x")) == [LATE, with_note(SHORT, "x")]
+    assert spans.touch("a", 600)
+    assert versions_in(spans.get("a")) == [LATE, with_note(SHORT, "x")]
+    found = edit(end=8)
+    assert (found.value, found.conflicts) == (Span(start=7, end=8, note="x"), [])
+
+
+def test_late_and_repeated_saves_of_a_refused_merge_keep_the_other_version(spans):
+    one, other, third = spans.get("a"), spans.get("a"), spans.get("a")
+    saved = spans.put("a", with_note(SHORT, "x"), base=one)
+    spans.put("a", with_note(SHORT, "x"), base=one)
+    spans.put("a", with_note(SHORT, "y"), base=saved)
+    assert versions_in(spans.get("a")) == [LATE, with_note(SHORT, "y")]
+    with fails("bad-parameter", "as base"):
+        spans.put("a", Span(start=1, end=8), context=third.context)
+    spans.put("a", Span(start=1, end=8), base=other)
+    assert spans.get("a").value == Span(start=7, end=8, note="y")
+
+
+def test_a_refused_merge_is_resolved_by_a_valid_value_or_deleted(spans):
+    read = spans.get("a")
+    with fails("bad-value"):
+        spans.decide("a", {"": {"start": 7, "end": 0}}, context=read.context)
+    with fails("bad-parameter", 'at ""'):
+        spans.decide("a", {"/end": 9}, context=read.context)
+    found = spans.decide("a", {"": read.conflicts[0].candidates[0].value}, context=read.context)
+    assert (found.value, found.conflicts, found.expires) == (LATE, [], read.expires)
+
+    for base, edit in [(spans.get("a"), Span(start=9, end=9)), (spans.get("a"), Span(start=7, end=7))]:
+        spans.put("a", edit, base=base)
+    spans.delete("a", context=spans.get("a").context)
+    assert spans.get("a") is None
+
+
+def test_a_refused_merge_also_shows_a_concurrent_delete(spans):
+    spans.put("b", Span(start=1, end=9))
+    one, other, third = spans.get("b"), spans.get("b"), spans.get("b")
+    spans.put("b", LATE, base=one)
+    spans.put("b", SHORT, base=other)
+    spans.delete("b", context=third.context)
+    read = spans.get("b")
+    assert [each.deleted for each in read.conflicts[0].candidates] == [True, False, False]
+    found = spans.decide("b", {"": LATE}, context=read.context)
+    assert (found.value, found.conflicts) == (LATE, [])

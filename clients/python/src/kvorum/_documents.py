@@ -8,11 +8,12 @@ from ._arguments import OMITTED, Duration, Moment, Omitted, context_header, expi
 from ._changes import patch_of, patched
 from ._cluster import Call, Cluster, Request
 from ._declaration import Declaration
-from ._errors import KvorumError, ValidationError, bad_parameter
+from ._errors import KvorumError, bad_parameter
 from ._json import dumps, loads
 from ._keyspace import ENVELOPE, Change, Json, Keyspace, Quorum, not_found, suppress_missing
 from ._models import Model, Plain, has_unknown_fields
-from ._results import Document, Snapshot, conflicts_in, extras_in
+from ._results import Document, Snapshot, extras_in
+from ._views import View, context_with, deletes_in, split_context, versions_in, view_of
 
 _AS_DOCUMENT = {"siblings": "document"}
 _JSON_TYPE = "application/json"
@@ -43,7 +44,11 @@ class Documents(Keyspace[Document]):
         self._initial = None if initial is None else model.write(initial, "initial")
 
     async def get(self, key: str, *, timeout: Duration | None = None) -> Document | None:
-        """Returns None if the key has no value. A conflict never makes it fail."""
+        """Returns None if the key has no value. A conflict never makes it fail.
+
+        If the model refuses the merged value, it returns the newest version that the model accepts, with a conflict at
+        the path "". Edits change only that version, and keep the others.
+        """
         with self._cluster.call(timeout) as call:
             await self._declaration.ensure(call)
             path, sort = self._path_and_sort(key)
@@ -92,17 +97,26 @@ class Documents(Keyspace[Document]):
                 context, old = (None, old) if base is None else (base.context, base.json)
             elif isinstance(context, str) and isinstance(self._model, Model):
                 old = await self._base_of(call, key, context)
+            context, only = split_context(context)
             shown, text = self._model.edit(old, value)
             headers, body = _save(text, old, shown)
             headers |= expiry_header(ttl, expires) | ({} if context is OMITTED else context_header(context))
+            query = {**_AS_DOCUMENT, "only": only}
             reply = await self._write(
-                call, "PUT", key, headers, body, query=_AS_DOCUMENT, idempotency_key=idempotency_key, is_save=True
+                call, "PUT", key, headers, body, query=query, idempotency_key=idempotency_key, is_save=True
             )
-            return Snapshot(*self._names(key), self._model.read(text), reply.response.headers["Kvorum-Context"], text)
+            following = context_with(reply.response.headers["Kvorum-Context"], only)
+            return Snapshot(*self._names(key), self._model.read(text), following, text)
 
     async def _base_of(self, call: Call, key: str, context: str) -> str | None:
         """A model needs the value that was read, and a context names it only while nobody else has written."""
         item = await self._read(call, key)
+        if (only := split_context(context)[1]) is not None:
+            # Without a base, a node that has forgotten the read would replace all the versions that it covers.
+            if (version := versions_in(item).get(only)) is None:
+                why = f"that read has shown one of the versions of {key!r}, which has changed since"
+                raise bad_parameter(f"{why}: read again, or pass what get returned as base")
+            return version
         if not item["siblings"]:
             return None
         now = await self._found(item)
@@ -146,12 +160,13 @@ class Documents(Keyspace[Document]):
                 item = await self._read(call, key, lost_ms)
                 if if_exists and not item["siblings"]:
                     raise not_found(key)
-                old = _json_in(item) if item["siblings"] else initial
+                view = view_of(item, self._model) if item["siblings"] else None
+                old = view.json if view else initial
                 shown, text = await edit(old)
                 headers, body = _save(text, old, shown)
                 headers |= ENVELOPE | context_header(item["context"]) | expiry
                 # With `rebase`, the node responds with 412 if it has a version that the read has not seen.
-                query = {**_AS_DOCUMENT, "rebase": "true", "lostFor": lost_ms}
+                query = {**_AS_DOCUMENT, "rebase": "true", "lostFor": lost_ms, "only": view and view.only}
                 reply = await self._write(call, "PUT", key, headers, body, query=query, expected=(200, 412))
                 if reply.response.status_code == 200:
                     return await self._found(reply.json())
@@ -184,14 +199,15 @@ class Documents(Keyspace[Document]):
         if if_exists or (fields is not None and initial not in (None, "{}")):
             headers["If-Match"] = "*"
         with self._cluster.call(timeout) as call:
-            await self._store_defaults(call, key)
+            if view := await self._view(call, key):
+                await self._store_defaults(call, key, view.json)
             reply = await self._write(
                 call,
                 "PATCH",
                 key,
                 headers,
                 body,
-                query=_AS_DOCUMENT,
+                query={**_AS_DOCUMENT, "only": view and view.only},
                 idempotency_key=idempotency_key,
                 expected=(200, 412),
             )
@@ -205,13 +221,17 @@ class Documents(Keyspace[Document]):
 
             return await self._update(call, key, edit, initial, False, expiry_header(ttl, expires))
 
-    async def _store_defaults(self, call: Call, key: str) -> None:
-        """A node patches what is stored, so an increment of a field with a default would start from 0."""
+    async def _view(self, call: Call, key: str) -> View | None:
+        """What the model shows of the document before a write. Without a model, there is no need to read it."""
         if not isinstance(self._model, Model):
-            return
+            return None
         await self._declaration.ensure(call, writes=True)
         item = await self._read(call, key)
-        if not item["siblings"] or self._model.shown(stored := _json_in(item)) == stored:
+        return view_of(item, self._model) if item["siblings"] else None
+
+    async def _store_defaults(self, call: Call, key: str, stored: str) -> None:
+        """A node patches what is stored, so an increment of a field with a default would start from 0."""
+        if self._model.shown(stored) == stored:
             return
 
         async def edit(old: str | None) -> tuple[str | None, str]:
@@ -225,7 +245,8 @@ class Documents(Keyspace[Document]):
     async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:
         """Gives the document a new time to live, or none with 0. Returns whether there was one."""
         with self._cluster.call(timeout) as call:
-            query = _AS_DOCUMENT | {"touch": "true"}
+            view = await self._view(call, key)
+            query = {**_AS_DOCUMENT, "touch": "true", "only": view and view.only}
             reply = await self._write(call, "PATCH", key, ENVELOPE | expiry_header(ttl), query=query)
             return bool(reply.json()["siblings"])
 
@@ -246,18 +267,40 @@ class Documents(Keyspace[Document]):
         if isinstance(remove, str) or not isinstance(values, Mapping | None):
             raise bad_parameter('decide takes a dict such as {"/title": "Rome"}, and in remove a list of paths')
         choices = [[path, value] for path, value in (values or {}).items()] + [[path] for path in remove]
-        body = dumps(choices, "the decision").encode()
-        headers = {"Content-Type": "application/vnd.kvorum.decision+json", **ENVELOPE}
         if context is None:
             raise bad_parameter("the read found no document, so it has shown no conflict to resolve")
-        if context is not OMITTED:
-            headers |= context_header(context)
         with self._cluster.call(timeout) as call:
+            context, only = split_context(context)
+            whole = None
+            if only is not None or (context is OMITTED and isinstance(self._model, Model)):
+                await self._declaration.ensure(call, writes=True)
+                now = await self._read(call, key)
+                view = view_of(now, self._model) if now["siblings"] else None
+                is_refused = only is not None or (view is not None and view.only is not None)
+                if is_refused and not (choices == [[""]] and deletes_in(now)):
+                    context = now["context"] if context is OMITTED else context
+                    whole = self._whole_in(choices, now, view)
+                    # A concurrent delete is a conflict that the nodes know of, and only a decision ends it.
+                    if deletes_in(now):
+                        choices, whole = [["", loads(whole)]], None
+            method, kind = ("PATCH", "application/vnd.kvorum.decision+json") if whole is None else ("PUT", _JSON_TYPE)
+            headers = {"Content-Type": kind, **ENVELOPE} | ({} if context is OMITTED else context_header(context))
+            body = (whole or dumps(choices, "the decision")).encode()
             reply = await self._write(
-                call, "PATCH", key, headers, body, query=_AS_DOCUMENT, idempotency_key=idempotency_key
+                call, method, key, headers, body, query=_AS_DOCUMENT, idempotency_key=idempotency_key
             )
             item = reply.json()
             return await self._found(item) if item["siblings"] else None
+
+    def _whole_in(self, choices: list[list[Any]], item: Json, view: View | None) -> str:
+        """The JSON that replaces all versions whose merge the model refuses. It keeps unknown fields."""
+        match choices:
+            case [["", value]]:
+                for version in versions_in(item).values():
+                    if loads(version) == value and self._model.accepts(version):
+                        return version
+                return self._model.edit(view.json if view else None, value)[1]
+        raise bad_parameter('the model refuses the merged value, so the only conflict is at "", and it needs a value')
 
     async def delete(
         self,
@@ -273,7 +316,7 @@ class Documents(Keyspace[Document]):
         With `purge`, it also erases the history of the key, on every node.
         """
         with self._cluster.call(timeout) as call:
-            await self._delete(call, key, context, purge, idempotency_key)
+            await self._delete(call, key, split_context(context)[0], purge, idempotency_key)
 
     def _encode(self, value: Any) -> tuple[dict[str, str], bytes]:
         return _save(self._model.write(value), None, None)
@@ -282,19 +325,10 @@ class Documents(Keyspace[Document]):
         if not item["siblings"]:
             # Only the response to a write gets here: that of a retry shows the key as it is now.
             raise KvorumError("not-found", f"the write was applied, but {item['key']!r} has been deleted since")
-        text = _json_in(item)
-        value = self._model.read(text) if isinstance(self._model, Model) else item["merged"]
-        context = item.get("context") or ""
-        return Document(item["key"], item.get("sort"), value, context, text, conflicts_in(item), **extras_in(item))
-
-
-def _json_in(item: Json) -> str:
-    media_types = (sibling["contentType"].partition(";")[0].strip().lower() for sibling in item["siblings"])
-    if "unmerged" in item or not any(each.endswith(("/json", "+json")) for each in media_types):
-        why = item.get("unmerged", "it is not JSON")
-        raise ValidationError("bad-value", f"{item['key']!r} cannot be read as a document: {why}; use kv.bucket")
-    first, *others = item["siblings"]
-    return dumps(item["merged"], f"the merged value of {item['key']!r}") if others else first["value"].lstrip("\ufeff")
+        view = view_of(item, self._model)
+        value = self._model.read(view.json) if isinstance(self._model, Model) else item["merged"]
+        context = context_with(item.get("context") or "", view.only)
+        return Document(item["key"], item.get("sort"), value, context, view.json, view.conflicts, **extras_in(item))
 
 
 def _save(value: str, base: str | None, shown: str | None) -> tuple[dict[str, str], bytes]:

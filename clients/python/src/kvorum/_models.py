@@ -52,6 +52,9 @@ class Plain:
     def write(self, value: Any, what: str = "the value") -> str:
         return dumps(value, what)
 
+    def accepts(self, stored: str) -> bool:
+        return True
+
     def shown(self, stored: str) -> str:
         """The stored value with the defaults and migrations of the model. The same text, if they change nothing."""
         return stored
@@ -81,6 +84,13 @@ class Model(Plain):
         except ValueError as error:
             raise _refusal(what, error) from None
         return text
+
+    def accepts(self, stored: str) -> bool:
+        try:
+            self._load(stored)
+        except ValidationError:
+            return False
+        return True
 
     def shown(self, stored: str) -> str:
         return self._views(stored)[0]

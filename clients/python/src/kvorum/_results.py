@@ -27,7 +27,7 @@ class Conflict:
     path: str
     """A JSON Pointer. The empty path is the whole document."""
     candidates: list[Candidate]
-    """Oldest first."""
+    """Oldest first, except that the one which the document shows comes last."""
     ancestor: Any
     """The value that the writers started from, or None if there was none or it is not known."""
 
