@@ -27,7 +27,7 @@ const flags = subcommandFlags(
   --value-size 1000,100000
   --records N               in each bucket (default: 1,000, or 100 above ${LARGE_BYTES.toLocaleString("en")} bytes)
   --rate 200                requests a second, but at most ${BYTES_A_SECOND_MAX / 1e6} MB of documents
-  --warmup 3                seconds with ${WARMUP_IN_FLIGHT} requests in flight, for each line
+  --warmup 10               seconds with ${WARMUP_IN_FLIGHT} requests in flight, for each line
   --rounds 3 --seconds 2    for each line; idle nodes are measured for as long
   --out FILE.json           (default: bench/results/ordinary-<date>.json)`,
   {
@@ -39,7 +39,7 @@ const flags = subcommandFlags(
     "value-size": "1000,100000",
     records: "",
     rate: "200",
-    warmup: "3",
+    warmup: "10",
     rounds: "3",
     seconds: "2",
     out: "",
