@@ -1,7 +1,8 @@
 /** The metrics of one node for Prometheus. Each node has a registry of its own, because a process may run several. */
-import { Counter, Gauge, Registry, collectDefaultMetrics, type Metric } from "prom-client";
+import { Counter, Gauge, Registry, type Metric } from "prom-client";
 import { consensusTotals } from "./consensus-metrics.js";
 import { Distribution } from "./distribution.js";
+import { addProcessMetrics } from "./process-metrics.js";
 import { addCounters, addGauges, type MetricDefinition } from "./readings.js";
 import { addStoreMetrics } from "./store-metrics.js";
 import { systemClock } from "@kvorum/client/internal";
@@ -96,7 +97,7 @@ export class NodeMetrics {
     this.#addGauges(stats);
     this.#addTotals(stats);
     if (storeStats !== undefined) addStoreMetrics(this.registry, storeStats, () => stats().partitions);
-    if (processMetrics) collectDefaultMetrics({ register: this.registry });
+    if (processMetrics) addProcessMetrics(this.registry);
   }
 
   /**
