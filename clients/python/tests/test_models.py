@@ -275,3 +275,34 @@ def test_a_refused_merge_also_shows_a_concurrent_delete(spans):
     assert [each.deleted for each in read.conflicts[0].candidates] == [True, False, False]
     found = spans.decide("b", {"": LATE}, context=read.context)
     assert (found.value, found.conflicts) == (LATE, [])
+
+
+class Basket(BaseModel):
+    items: dict[str, Annotated[int, Field(ge=0, le=6)]] = {}
+    tags: Annotated[list[str], Field(max_length=1)] = []
+    share: Annotated[float, Field(le=0.3)] = 0.1
+    lines: list[Line] = [Line(qty=1)]
+
+
+@pytest.mark.parametrize("kind", ["documents", "consistent_bucket"])
+def test_a_patch_that_the_model_refuses_writes_nothing(kv, name, kind):
+    rules = {"merge": {"/items/*": "sum", "/share": "sum", "/tags": "set"}} if kind == "documents" else {}
+    baskets = getattr(kv, kind)(name, model=Basket, **rules)
+    baskets.put("old", Basket(items={"a/b": 1}))
+    for key in ["old", "new"]:
+        before = baskets.get(key)
+        for path, patch in {
+            "/items/a~1b": {"increment": {"/items/a~1b": 7}},
+            "/items/pen": {"fields": {"items": {"pen": -1}}},
+            "/tags": {"add": {"/tags": ["a", "b"]}},
+            "/lines/0/qty": {"set": {"/lines/0/qty": "many"}},
+        }.items():
+            with fails("bad-value") as caught:
+                baskets.patch(key, **patch)
+            assert (caught.value.effect, [issue.path for issue in caught.value.issues]) == ("none", [path])
+        after = baskets.get(key)
+        assert (after and after.value) == (before and before.value)
+
+    baskets.patch("old", increment={"/items/a~1b": 5, "/share": 0.2}, add={"/tags": ["a", "a"]})
+    found = baskets.patch("old", add={"/tags": ["b"]}, remove={"/tags": ["a"]})
+    assert found.value == Basket(items={"a/b": 6}, tags=["b"], share=0.3)

@@ -1,5 +1,6 @@
-"""Builds the body of a patch, and tells which parts of a JSON value a write changes."""
+"""Builds the body of a patch, previews its result, and tells which parts of a JSON value a write changes."""
 
+from decimal import Decimal
 from typing import Any
 
 from ._errors import bad_parameter
@@ -31,6 +32,55 @@ def patched(target: Any, patch: Any) -> Any:
         else:
             result[name] = patched(result.get(name), part)
     return result
+
+
+def preview_of(stored: str, content_type: str, body: bytes) -> str | None:
+    """The JSON that a node would make of `stored` with this patch. None if it does not fit, which the node explains."""
+    value, patch = loads(stored), loads(body)
+    if content_type.endswith("merge-patch+json"):
+        return dumps(patched(value, patch))
+    try:
+        for verb in ("set", "increment", "remove", "add"):
+            for pointer, argument in patch.get(verb, {}).items():
+                value = _operated(value, _names_of(pointer), verb, argument)
+    except ArithmeticError, AttributeError, LookupError, TypeError:
+        return None
+    return dumps(value)
+
+
+def _operated(value: Any, names: list[str], verb: str, argument: Any) -> Any:
+    if names:
+        name, *rest = names
+        if isinstance(value, list):
+            at = int(name) if name.isdecimal() else _place_of(name, value)
+            value[at] = _operated(value[at], rest, verb, argument)
+            return value
+        fields = {} if value is _MISSING else value
+        part = _operated(fields.get(name, _MISSING), rest, verb, argument)
+        return value if part is _MISSING else fields | {name: part}
+    if verb == "set":
+        return argument
+    if verb == "increment":
+        old = 0 if value is _MISSING else value
+        # A node adds decimals, so 0.1 and 0.2 give 0.3.
+        is_whole = isinstance(old + argument, int)
+        return old + argument if is_whole else loads(str(Decimal(dumps(old)) + Decimal(dumps(argument))))
+    if verb == "remove":
+        return value if value is _MISSING else [each for each in value if each not in argument]
+    elements = [] if value is _MISSING else value
+    for each in argument:
+        if each not in elements:
+            elements.append(each)
+    return elements
+
+
+def _place_of(name: str, elements: list[Any]) -> int:
+    """The index of the first element that a name such as `sku=pen` stands for."""
+    field, _, wanted = name.partition("=")
+    for at, each in enumerate(elements):
+        if isinstance(each, dict) and field in each and wanted in (each[field], dumps(each[field])):
+            return at
+    raise LookupError(name)
 
 
 def changes_at(pointer: str, current: Any, content_type: str, body: bytes) -> bool:

@@ -104,7 +104,13 @@ class ConsistentBucket(Keyspace[Versioned]):
         )
         with self._cluster.call(timeout) as call:
             if isinstance(model, Model):
-                headers |= await self._store_defaults(call, key, model, if_version)
+
+                def check(stored: str | None) -> None:
+                    if stored is not None or not if_exists:
+                        start = stored or (fields is None and model.defaults()) or "{}"
+                        model.check_patch(start, headers["Content-Type"], body, idempotency_key is not None)
+
+                headers |= await self._store_defaults(call, key, model, if_version, check)
             try:
                 reply = await self._write_if(call, "PATCH", key, headers, body, idempotency_key)
             except ConditionFailedError:
@@ -116,16 +122,18 @@ class ConsistentBucket(Keyspace[Versioned]):
             )
 
     async def _store_defaults(
-        self, call: Call, key: str, model: Model, version: str | Omitted | None
+        self, call: Call, key: str, model: Model, version: str | Omitted | None, check: Callable[[str | None], None]
     ) -> dict[str, str]:
         """A node patches what is stored, so an increment of a field with a default would start from 0.
 
+        `check` first gets the value that the patch will start from, unless `version` is outdated.
         Returns the condition that takes the place of `version`, which this write ends.
         """
         await self._declaration.ensure(call, writes=True)
         while (item := await self._read(call, key))["siblings"] and version in (OMITTED, self._version_in(item)):
             stored = text_in(item["siblings"][0])
-            if (shown := model.shown(stored)) == stored:
+            check(shown := model.shown(stored))
+            if shown == stored:
                 break
             headers = {"Content-Type": "application/json", "If-Match": self._version_in(item)}
             with suppress(ConditionFailedError):
@@ -134,6 +142,8 @@ class ConsistentBucket(Keyspace[Versioned]):
                 )
                 call.may_have_written = False
                 return {} if version is OMITTED else {"If-Match": reply.response.headers["ETag"]}
+        if not item["siblings"] and version in (OMITTED, None):
+            check(None)
         return {}
 
     async def touch(self, key: str, ttl: Duration, *, timeout: Duration | None = None) -> bool:

@@ -199,7 +199,11 @@ class Documents(Keyspace[Document]):
         if if_exists or (fields is not None and initial not in (None, "{}")):
             headers["If-Match"] = "*"
         with self._cluster.call(timeout) as call:
-            if view := await self._view(call, key):
+            view = await self._view(call, key)
+            if isinstance(self._model, Model) and (view or not if_exists):
+                start = self._model.shown(view.json) if view else initial or "{}"
+                self._model.check_patch(start, headers["Content-Type"], body, idempotency_key is not None)
+            if view:
                 await self._store_defaults(call, key, view.json)
             reply = await self._write(
                 call,

@@ -14,6 +14,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable
 from typing import Any
 
+from ._changes import preview_of
 from ._errors import Issue, ValidationError, bad_parameter
 from ._json import dumps, loads, pointer_of
 
@@ -107,6 +108,18 @@ class Model(Plain):
             return self.write({})
         except ValidationError:
             return None
+
+    def check_patch(self, stored: str, content_type: str, body: bytes, may_be_repeated: bool) -> None:
+        """A node has no model, so it would store a result that this model could not read again."""
+        if (result := preview_of(stored, content_type, body)) is None:
+            return
+        try:
+            self._adapter.validate_json(result)
+        except ValueError as error:
+            refusal = _refusal("the result of the patch", error)
+            # `stored` may already have the change of an earlier call with the same idempotency key.
+            refusal.effect = "unknown" if may_be_repeated else "none"
+            raise refusal from None
 
     def _dump(self, instance: Any) -> Any:
         return self._adapter.dump_json(instance, by_alias=True, round_trip=True, warnings=False).decode()
