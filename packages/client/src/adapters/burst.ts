@@ -1,21 +1,24 @@
 /**
- * Throttles a *burst*: the calls that reach an adapter in the same tick. Libraries such as Keyv turn a bulk call into
- * thousands of single ones. These then run as a bucket's `putMany` does: a few hundred at a time, with a limit on the
- * bytes in flight, and each call's timeout begins only when it is sent.
+ * Throttles a *burst*: the calls that reach an adapter in the same tick of the event loop. An adapter makes Kvorum the
+ * storage of another library, such as Keyv, and those libraries turn a bulk call into thousands of single ones. These
+ * then run as a bucket's `putMany` does: a few hundred at a time, with a limit on the bytes in flight, and each call's
+ * timeout begins only when it is sent.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError, ValidationError } from "../base/errors.js";
 import type { PlainBucket } from "./plain-bucket.js";
 
 /**
- * Of the calls that reach an adapter in the same tick, the first this many are not subject to the limit on bytes in
- * flight. That limit costs an extra round trip, in which the client learns the size of the values.
+ * Of the calls that a library such as Keyv makes on its adapter in one tick of the event loop, the first this many are
+ * not subject to the limit on bytes in flight. That limit costs an extra round trip, because it holds reads back until
+ * a first response shows how large the values are.
  */
 const UNPACED_CALLS = 16;
 const LANES = sharedLimits.clientBatchInFlightMax;
 /**
- * After this many of the calls from one tick have failed in a row, the rest of them fail without being sent. They run a
- * few hundred at a time, so during an outage each such group would otherwise wait for another whole timeout.
+ * After this many of the calls that an adapter got in one tick of the event loop have failed in a row, the rest of them
+ * fail without being sent. Errors such as an invalid value do not count. The calls run a few hundred at a time, so
+ * during an outage each such group would otherwise wait for another whole timeout.
  */
 const FAILURES_MAX = LANES / 2;
 

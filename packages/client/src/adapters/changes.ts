@@ -1,6 +1,6 @@
 /**
- * The types for the writes of adapters. A write is a new value, or a function of the old value, so that several queued
- * writes of one key can be combined into one request.
+ * The types for the writes of adapters, which make Kvorum the storage of libraries such as Keyv. A write is a new
+ * value, or a function of the old value, so that several queued writes of one key can be combined into one request.
  */
 import { sharedLimits } from "@kvorum/core/client";
 
@@ -16,8 +16,8 @@ export interface Draft extends Stored {
   /** The time to live, in whole seconds. With 0 the value never expires. */
   readonly ttl?: number | undefined;
   /**
-   * Marks the write as a touch, which only extends the value's life. In an eventually consistent bucket, it then loses
-   * to any concurrent write or delete.
+   * Marks the write as a touch, which only renews the value's expiry, as for a session that is still in use. In an
+   * eventually consistent bucket, it then loses to any concurrent write or delete.
    */
   readonly isTouch?: boolean;
 }
@@ -31,8 +31,8 @@ export type Expiry = Pick<Draft, "ttl" | "expires">;
 export type Change = Draft | undefined | ((old: Draft | undefined) => Draft | undefined);
 
 /**
- * Converts a lifetime in seconds into write options, rounding up. A lifetime beyond the cluster's maximum, such as
- * Infinity, means that the value never expires.
+ * Converts a lifetime in seconds into write options, rounding up. A lifetime of 0, or one beyond the cluster's maximum,
+ * such as Infinity, means that the value never expires. Without a lifetime, the bucket's default applies.
  * @throws RangeError if `seconds` is negative or NaN.
  */
 export function lasting(seconds: number | null | undefined): Expiry {

@@ -1,6 +1,6 @@
 /**
- * How an adapter gets its client. A program may start before its cluster, so a connection that has failed is tried
- * again at the next call.
+ * How an adapter, which makes Kvorum the storage of a library such as Keyv, gets its client. A program may start before
+ * its cluster, so a connection that has failed is tried again at the next call.
  */
 import { reconnects, type Kvorum } from "../handles/kvorum.js";
 

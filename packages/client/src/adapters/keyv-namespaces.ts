@@ -1,6 +1,6 @@
 /**
- * Keeps the namespaces of several Keyv instances apart where the prefix of a key is missing or ambiguous (I983). Such a
- * value gets a *mark*: a hash of its namespace at the end of its content type.
+ * Keeps the namespaces of several Keyv instances apart where the prefix of a key is missing or ambiguous (I983). A
+ * value under such a key gets a *mark*: a hash of its namespace at the end of its content type.
  */
 import { createHash } from "node:crypto";
 import { ValidationError, warn } from "@kvorum/client/internal";
@@ -9,7 +9,8 @@ import type { Stored } from "./changes.js";
 const MARK = "; namespace=";
 
 /**
- * Returns the suffix for a value's content type that identifies its namespace. It is used if the key alone does not.
+ * Returns the suffix for a value's content type that identifies its Keyv namespace. A value gets it if its key does not
+ * tell the namespace, because the key has no prefix, or one that also fits a shorter namespace.
  */
 export function markOf(namespace: string | undefined): string {
   return MARK + createHash("sha256").update(String(namespace)).digest("hex").slice(0, 16);
@@ -20,8 +21,8 @@ export function markOf(namespace: string | undefined): string {
  * content type. `prefix` is what the keys of `namespace` begin with.
  *
  * If a key with that prefix belongs to another namespace, that can only be a longer one, as `a:b:c` may belong to `a:b`
- * instead of `a`. Any other mark on such a key is ignored, because it was put there by a store that two Keyv instances
- * shared.
+ * instead of `a`. Any other mark on such a key is ignored, because it was put there by an adapter that two Keyv
+ * instances shared, and that could not tell their calls apart.
  */
 export function isForeign(key: string, { contentType }: Stored, namespace: string, prefix: string): boolean {
   if (!contentType.includes(MARK) || contentType.endsWith(markOf(namespace))) return false;
@@ -41,8 +42,8 @@ const reasons = {
 } as const;
 
 /**
- * Creates the errors with which one store rejects calls because of namespaces. Keyv 5 swallows errors unless the
- * program listens for them, so the first of each kind is also emitted as a warning.
+ * Creates the errors with which one Keyv adapter rejects calls that could mix up the data of different namespaces. Keyv
+ * 5 swallows errors unless the program listens for them, so the first of each kind is also emitted as a warning.
  */
 export class Refusals {
   readonly #warned = new Set<string>();

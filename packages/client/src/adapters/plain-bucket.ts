@@ -1,6 +1,7 @@
 /**
- * Reads and writes a bucket for the adapters, once it is known whether the bucket is strongly or eventually consistent.
- * In both cases a read returns one value, by last write wins if there are siblings, and a write replaces it.
+ * Reads and writes a bucket for the adapters (for libraries such as Keyv), once it is known whether the bucket is
+ * strongly or eventually consistent. In both cases a read returns one value, by last write wins if there are siblings,
+ * and a write replaces it.
  */
 import { touchOf } from "@kvorum/core/client";
 import { NO_OPTIONS, writingOf } from "../options/asked.js";
@@ -59,8 +60,8 @@ export class PlainBucket {
   }
 
   /**
-   * `registers` is needed even for an eventually consistent bucket, because it provides the client's transport and
-   * default options.
+   * `registers` is needed even for an eventually consistent bucket, because this object for strongly consistent
+   * requests also provides the bucket's name, the client's transport and its default options.
    */
   private constructor(
     registers: Registers<Stored>,
@@ -69,8 +70,8 @@ export class PlainBucket {
   ) {
     const { name, transport } = registers;
     const options = { ...registers.options, resolve };
-    // Suppress the usual warning about last write wins in the client. Each write of an adapter replaces all siblings,
-    // so none accumulate.
+    // Suppress the warning that a client prints when it resolves by last write wins in a bucket that keeps siblings.
+    // Each write of an adapter replaces the siblings that it has read, so none accumulate.
     const advice = new LwwAdvice(transport);
     advice.waive(name);
     this.#registers = registers;
@@ -95,7 +96,10 @@ export class PlainBucket {
     return found && storedOf(found);
   }
 
-  /** Applies the changes in their order, and writes the result. */
+  /**
+   * Applies the changes in their order, and writes the result. A change that throws or is too large is skipped, and its
+   * error is returned. Nothing is written if no change has an effect.
+   */
   write(key: string, changes: readonly Change[]): Promise<Applied> {
     return this.isConsistent ? this.#writeRegister(key, changes) : this.#writeVersion(key, changes);
   }

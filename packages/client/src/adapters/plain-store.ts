@@ -28,7 +28,7 @@ interface Round {
   readonly ended: Promise<unknown>;
 }
 
-/** How many keys `deleteAll` collects from its list before it deletes them concurrently. */
+/** How many keys `deleteAll` collects from a listing of keys before it deletes them concurrently. */
 const PAGE_KEYS = 1_000;
 
 export class PlainStore {
@@ -69,8 +69,8 @@ export class PlainStore {
   }
 
   /**
-   * Runs `work` for all items concurrently. If any fails, it rejects with the first error, but only after all have
-   * settled.
+   * Runs `work` for all items concurrently. If any fails, it rejects with the error of the first such item, but only
+   * after all have settled.
    */
   async each<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
     const results = items.map((item) => work(item));
@@ -118,16 +118,17 @@ export class PlainStore {
       const follow = async ({ bucket }: PlainBucket): Promise<void> => {
         for await (const event of bucket.watch({ prefix, signal })) {
           if (event.type === "change") report(event.key, event.deleted);
-          // After a `reset`, or a second `ready` because the bucket has changed its kind, report all keys. Retry that
-          // list, because a reset often follows an outage that may not be over yet.
+          // The first event only says that the watch has begun. A later `reset` or `ready` (as after the bucket has
+          // changed between strongly and eventually consistent) means that changes may have been missed, so report all
+          // keys. Retry the listing of them, because a reset often follows an outage that may not be over yet.
           else if (hasBegun) await untilAnswered(reportAll, { closed: signal });
           hasBegun = true;
           resolve(end);
         }
       };
       this.#watches.add(ending);
-      // Keep retrying while the cluster is unreachable, because unstorage never asks again for a watch that has failed
-      // to begin.
+      // Keep retrying while the cluster is unreachable, because unstorage, the library that uses this watch, never asks
+      // again for a watch that has failed to begin.
       void untilAnswered(() => this.#use(follow), { closed: signal })
         .catch((error: unknown) => {
           if (signal.aborted) return;
@@ -186,8 +187,9 @@ export class PlainStore {
   }
 
   /**
-   * Opens the bucket for a list, after the pending writes have ended. It always asks anew whether the bucket is
-   * strongly consistent, because a list cannot be repeated once it has yielded keys.
+   * Opens the bucket for a listing of its keys or entries, after the pending writes have ended. It does not use the
+   * cached knowledge of whether the bucket is strongly consistent, which may be out of date. Other calls are simply
+   * repeated if that knowledge proves wrong, but a listing cannot be repeated once it has yielded keys.
    */
   async #forList(): Promise<PlainBucket> {
     await this.#writesEnded();
@@ -195,8 +197,8 @@ export class PlainStore {
   }
 
   /**
-   * Opens the bucket, which asks the cluster whether it is strongly consistent. The result is cached, unless that
-   * fails.
+   * Opens the bucket, which asks the cluster whether it is strongly consistent, unless the option `consistent` says so.
+   * The result is cached, unless opening fails.
    */
   #open(): Promise<PlainBucket> {
     return (this.#opening ??= this.#ask().catch((error: unknown) => {

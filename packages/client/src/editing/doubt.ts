@@ -29,7 +29,8 @@ import type { DocumentSteps } from "../kinds/documents/steps.js";
 
 /**
  * Whether the stored document (`read`) still has the version that this save wrote, or has the save's deduplication
- * record in one of its counters. In both cases the cluster would recognize a retry of the save, and not apply it twice.
+ * record in one of its counter fields (numbers whose concurrent changes are added up). In both cases the cluster would
+ * recognize a retry of the save, and not apply it twice.
  */
 export function namesSave(
   read: ReadResult,
@@ -55,16 +56,19 @@ export function namesSave(
   );
 }
 
-/** Whether the document, as the first argument has read it, has had no write since the older state `from`. */
+/**
+ * Whether a fresh read of the document (the first argument) shows no write since the older state `from`. If so, a save
+ * that edits `from` has not reached the replicas that responded to that read.
+ */
 export function isUnchanged({ vector }: ReadResult, from: Branch): boolean {
   return vector.equals(from.read.vector);
 }
 
 /**
  * Whether it is harmless to apply the changes from `before` to `after` a second time. Harmless means that at worst it
- * creates a conflict, or brings back an element that the changes add. That is not so for a change to a counter, for
- * example, which would be added twice. `read` supplies the bucket's merge rules, and `now` is the document's current
- * value, if that is known.
+ * creates a conflict, or brings back an element that the changes add. That is not so for an increment of a counter
+ * field, for example, which would be added twice. `read` supplies the bucket's merge rules, and `now` is the document's
+ * current value, if that is known.
  */
 export function isRepeatable(
   read: ReadResult,
@@ -81,7 +85,8 @@ type Value = Json | undefined;
 /**
  * Whether applying the change from `before` to `after` twice would double its effect. That is so if it changes a
  * counter (the merge rule `sum`). It is also so if it inserts a line into a text, or an element without an ID into a
- * list, unless the current value `now` is known and still equals `before`.
+ * list, unless the current value `now` is known and still equals `before`. It is also assumed if an object that may
+ * contain counters replaces a value of another type.
  */
 function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
   if (after === undefined || sameJson(before, after)) return false;

@@ -1,6 +1,6 @@
 /**
- * The data that the parts of one editor (its driver, sender and rebaser) share: the editor's state, and the newest
- * state of its document.
+ * The data that the parts of one editor share (its main loop, the sender that saves the user's changes, and the rebaser
+ * that merges in those of others): the editor's state, and the newest state of its document.
  */
 import { errorAt } from "../base/error-at.js";
 import { shownKey, type Key } from "../base/key.js";
@@ -27,10 +27,14 @@ export class Draft<T> {
   device: EditorDevice | undefined;
   /**
    * The newest stored state of the document that could be decoded. The state that the user's unsaved changes start from
-   * (`base`) is older than this one if those changes could not be merged into it.
+   * (`base`) is older than this one until those changes have been merged into it. That may be impossible, or have to
+   * wait for the response to a save.
    */
   latest: Latest<T> | undefined;
-  /** The error of decoding the document's newest stored state, for example because the schema rejects its value. */
+  /**
+   * The error of decoding the document's newest stored state, for example because the schema rejects its value, or of
+   * loading what the editor starts from. The next state that can be decoded clears it.
+   */
   valueError: Error | undefined;
   #state: EditorState<T> = FIRST_STATE;
 
@@ -59,7 +63,8 @@ export class Draft<T> {
   }
 
   /**
-   * Whether every change of the user is stored in the cluster or in the offline store, so that a reload loses nothing.
+   * Whether every change of the user is stored in the cluster or in the offline store on this device, so that a reload
+   * of the page loses nothing.
    */
   get isKept(): boolean {
     const { changes, saved } = this.#state;

@@ -32,27 +32,29 @@ export interface Branch {
   readonly context: string;
   /**
    * All versions of the key, from the read or write that returned `context`. They include those that `context` covers,
-   * and a save sends them along if the owner no longer has them.
+   * and a save can send them along. The node that coordinates the save needs them to tell what the save changes, and
+   * may no longer have them itself.
    */
   readonly read: ReadResult;
   /**
    * Set if the schema rejects the value that merging the siblings of `read` gives. The user then sees just one of those
-   * siblings, which is this one.
+   * siblings, and this field holds that sibling.
    */
   readonly alone?: View | undefined;
   /**
-   * Set if this branch comes from the response to a retried write whose version other writers had already replaced, so
-   * that `read` no longer has that version. The cluster could not tell what an edit of the missing version changes, and
-   * would report every difference as a conflict, even in counters. This field is then the last preceding branch whose
-   * versions are known, and changes at a conflicting path are saved as edits of that branch.
+   * Set if this stored value comes from the response to a retried write whose version other writers had already
+   * replaced, so that `read` no longer has that version. The cluster could not tell what an edit of the missing version
+   * changes, and would report every difference as a conflict, even in counters. This field is then the most recent
+   * preceding stored value whose versions are known, and the user's changes at a conflicting path are saved as edits of
+   * that value.
    */
   readonly earlier?: Branch | undefined;
 }
 
 /**
  * The user's side of a conflict: a path at which the editor shows the user's own conflicting value. Further changes at
- * that path are saved as edits of `branch`, which has not seen the other conflicting values, so they leave the conflict
- * open.
+ * that path are saved as edits of `branch`, a stored value whose causal context has not seen the other conflicting
+ * values, so they leave the conflict open.
  */
 interface Side extends Pick<Conflict, "path" | "steps"> {
   readonly branch: Branch;
@@ -62,8 +64,9 @@ interface Side extends Pick<Conflict, "path" | "steps"> {
 export interface Base {
   readonly branch: Branch;
   /**
-   * The value that the user was shown: the value of `branch`, except that each conflict in `sides` has this user's own
-   * conflicting value. For a missing document it is the bucket's option `initial`, or undefined without that option.
+   * The value that the user was shown: the stored value (`branch`), except that at each unresolved conflict in `sides`
+   * it has the value that this user has entered. For a missing document it is the bucket's value for new documents (the
+   * option `initial`), or undefined without that option.
    */
   readonly shown: Uint8Array | undefined;
   readonly sides: readonly Side[];
@@ -86,8 +89,8 @@ export interface Latest<T> {
 }
 
 /**
- * An editor's unsaved value, as it is written to the offline store. `edited` is the value as the bucket's codec encodes
- * it. If the schema rejects the value, `input` has it as plain JSON instead.
+ * An editor's unsaved value, as it is written to the offline store on the device, to survive a reload. `edited` is the
+ * value as the bucket's codec encodes it. If the schema rejects the value, `input` has it as plain JSON instead.
  */
 export interface KeptValue {
   readonly edited?: Uint8Array | undefined;
@@ -106,8 +109,8 @@ export interface Save {
    */
   readonly side: Side | undefined;
   /**
-   * The value that the user's changes started from (`Base.shown`), with those of the changes applied that this write
-   * saves.
+   * The value that the user's changes started from (`Base.shown`), after applying those changes that this write saves.
+   * Once the write is stored, whatever differs from this value is still unsaved.
    */
   readonly shown: Uint8Array;
 }
@@ -152,8 +155,9 @@ export class EditorBases<T> {
   }
 
   /**
-   * Decodes the stored state `read`, like {@link latest}, if a list editor has already decoded it and shown it as
-   * `value`. That value is reused, because decoding again would give new values to the schema's random defaults.
+   * Decodes the stored state `read`, like {@link latest}, for a document that the editor of its whole collection has
+   * already decoded and shown as `value`. That value is reused, because decoding again would give new values to the
+   * schema's random defaults.
    */
   async seen(read: ReadResult, value: T | undefined): Promise<Latest<T>> {
     const latest = await this.latest(read, undefined);
@@ -162,7 +166,10 @@ export class EditorBases<T> {
     return { ...latest, value };
   }
 
-  /** Encodes the user's unsaved `value`, which is an edit of the given base, for the offline store. */
+  /**
+   * Encodes the user's unsaved `value` for the offline store on the device. The first argument is the stored state that
+   * the user has edited to get that value.
+   */
   async kept({ shown, branch }: Base, value: T): Promise<KeptValue> {
     try {
       return { edited: this.#withHidden(await this.#values.edited(shown, branch, value), branch) };
@@ -174,8 +181,10 @@ export class EditorBases<T> {
   }
 
   /**
-   * Decodes an unsaved value from the device, which may have been written with another schema. If the current schema
-   * rejects it, this returns its plain JSON, and the error is reported when the editor tries to save it.
+   * Decodes an unsaved value from the offline store on the device, which may have been written with another schema. If
+   * the current schema rejects it, this returns its plain JSON, and the error is reported when the editor tries to save
+   * it. Changes that decoding drops are noted in `hidden`, so that they are still saved. The first argument is the
+   * stored state that the value was edited from, and `pending` is a save of it that may already have been sent.
    */
   async restored({ shown, branch }: Base, { edited, input }: KeptValue, pending: Save | undefined): Promise<T> {
     const asJson = (): T => ANY_JSON.decode((edited ?? input) as Uint8Array, ANY_JSON) as T;
@@ -204,7 +213,11 @@ export class EditorBases<T> {
     return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
   }
 
-  /** The conflicts among `all` in which one of the values is the user's own, each with that value. */
+  /**
+   * The conflicts among `all` in which one of the values is the user's own, each with that value, which the editor
+   * keeps showing. A conflict is considered only if it was already the user's in the editor's previous state `before`,
+   * or if it is new (`isNew`) and concerns a field that this user has changed.
+   */
   #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
     const shown = jsonOf(before.shown);
     return all.flatMap((conflict) => {
@@ -230,11 +243,14 @@ export class EditorBases<T> {
   }
 
   /**
-   * Applies the user's changes (from `base` to `value`) to the newer base `onto`. Where a change conflicts with `onto`,
-   * the user's value stays and the path becomes a {@link Side}, so that saving it creates the conflict in the cluster.
+   * Applies the user's unsaved changes (from the stored state `base` to `value`) to the newer stored state `onto`, and
+   * returns the editor's new starting point and value. Where a change conflicts with `onto`, the user's value stays,
+   * and the path is noted as a {@link Side}. It is then saved as an edit of the older state, which creates the conflict
+   * in the cluster.
    *
-   * It rejects if the schema rejects a value, or if a conflict cannot be kept in that way: one about the order of a
-   * list, or any conflict if the document was missing in `base`.
+   * It rejects if the schema rejects a value, or if a conflict cannot be kept in that way. That is so for a conflict
+   * about the order of a list, and for any conflict if the document was missing in `base`, or if the schema's
+   * migrations or defaults change either stored value.
    */
   async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
     const edited = await this.#values.completed(base.shown, base.branch, value);
@@ -258,8 +274,9 @@ export class EditorBases<T> {
   }
 
   /**
-   * Whether `onto` already has all changes of `save`, so that it does not matter whether the save was stored. This is
-   * never true of a change to a counter, since applying that again changes the value.
+   * Whether the newer stored state `onto` already has all changes that the given save makes to the state `base`, so
+   * that it does not matter whether that save was stored. This is never true of an increment of a counter field, since
+   * applying that again changes the value.
    */
   async contains(onto: Base, base: Base, { shown }: Save): Promise<boolean> {
     if (onto.branch.bytes === undefined) return false;
@@ -273,9 +290,10 @@ export class EditorBases<T> {
   }
 
   /**
-   * Builds the next write that saves the user's changes, which are the difference from the base's value to `value`. If
-   * the user has changed a path that is in conflict (one of `sides`), the write saves only that change, as an edit of
-   * the user's own conflicting version. The other changes then follow in later writes.
+   * Builds the next write that saves the user's changes, which are the difference from the stored state that they start
+   * from (the first argument) to `value`. If the user has changed a path that is in conflict (one of `sides`), the
+   * write saves only that change, as an edit of the user's own conflicting version. The other changes then follow in
+   * later writes.
    * @throws ValidationError if the schema rejects the value.
    */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
@@ -300,8 +318,9 @@ export class EditorBases<T> {
         bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
       }
     }
-    // A new document is written as an update of the bucket's option `initial`. If two users create it concurrently,
-    // their values then have `initial` as their common ancestor, and can be merged.
+    // A new document is written as an update of the value that the bucket's option `initial` gives to missing
+    // documents. If two users create it concurrently, their values then have `initial` as their common ancestor, and
+    // can be merged.
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
     const action = initial ? "update" : "put";
@@ -311,8 +330,10 @@ export class EditorBases<T> {
   }
 
   /**
-   * Applies the changes from `base` to `edited` to the value of `onto`. All three values must have the schema's
-   * migrations and defaults applied, or those would look like changes by the user.
+   * A three-way merge: applies the user's changes, from the stored state `base` to the value `edited`, to the newer
+   * stored state `onto`. All three values are compared with the schema's migrations and defaults applied, or those
+   * would look like changes by the user. The caller must have applied them to `edited`. It rejects if there is a
+   * conflict that `decide` does not resolve.
    */
   async #rebased(base: Base, edited: Uint8Array, onto: Base, decide?: MergeOptions["decide"]): Promise<Uint8Array> {
     const seen = base.shown === undefined ? utf8("{}") : await this.#values.completed(base.shown, base.branch);
@@ -336,7 +357,8 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
 /**
  * The stored value (with its causal context) that a save must edit to write the user's value at `path` without
  * resolving a conflict there. If the user already has a conflicting value at this path, that is the one noted in
- * `sides`. Otherwise it is the base's own, or its predecessor `earlier` if that is set.
+ * `sides`. Otherwise it is the one that the user's changes start from (`branch`), or its predecessor `earlier`, which
+ * is set if the versions of `branch` are no longer known.
  */
 function branchAt({ sides, branch }: Base, path: string): Branch {
   return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
@@ -345,7 +367,8 @@ function branchAt({ sides, branch }: Base, path: string): Branch {
 /**
  * The conflicts of a stored state in which the editor may have to keep the user's own value apart (as a {@link Side}),
  * so that the next save does not resolve them by accident. Two kinds are left out, because an ordinary write does not
- * resolve them anyway: a conflict with a delete of the whole document, and one about the order of a list.
+ * resolve them anyway: a conflict with a delete of the whole document, and one about the order of a list. If the schema
+ * rejects the merged value (`view.only`), the whole document counts as one conflict.
  */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
   if (view.only !== undefined)

@@ -7,7 +7,10 @@ import type { ReadResult } from "../base/results/read-result.js";
 export interface EditorDevice {
   /** How many of the editor's changes (calls of `set` or `remove`, counted from the first) the offline store has. */
   readonly kept: number;
-  /** False once the offline store has been erased, as at sign-out. This editor then writes nothing more to it. */
+  /**
+   * False once the offline store has been erased, as at sign-out. This editor then writes nothing more to it. From then
+   * on, the user's unsaved changes are only in memory.
+   */
   readonly isActive: boolean;
   /**
    * Whether the offline store has an outdated version of the editor's unsent changes, and could not mark it as
@@ -17,7 +20,10 @@ export interface EditorDevice {
   readonly error: Error | undefined;
   /** Loads the cached copy of the document and any unsent changes to it from the offline store. */
   open(): Promise<void>;
-  /** Writes the editor's unsaved changes to the offline store, and resolves when that has succeeded or failed. */
+  /**
+   * Writes the editor's unsaved changes to the offline store, or removes them there once all are saved. Resolves when
+   * that has succeeded or failed, and a failure is reported in `error`.
+   */
   keep(): Promise<void>;
   /** Caches a state of the document in the offline store, so that it can be shown while the cluster is unreachable. */
   keepCopy(read: ReadResult): void;
@@ -38,7 +44,8 @@ export interface EditorDevice {
    */
   warn(error: Error): void;
   /**
-   * Call it when the editor has ended. If the offline store is cleared later, the document is then not cached again.
+   * Call it when the editor has ended. While it runs, an editor writes its cached copy of the document again whenever
+   * the browser clears the offline store, and this call ends that.
    */
   close(): void;
 }

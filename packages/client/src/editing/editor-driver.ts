@@ -1,7 +1,7 @@
 /**
  * Runs an editor from its start to its end. One loop lets the rebaser merge in the changes of others, and the sender
- * save those of the user. An error does not end that loop: it is reported in `error`, and the loop goes on until the
- * editor is closed.
+ * save those of the user. An error does not end that loop: it is reported in `error`, and the loop goes on. After the
+ * editor is closed, the loop may still run to save the remaining changes.
  */
 import { ClosedError, ValidationError, KvorumError } from "../base/errors.js";
 import { nameOf, type Key } from "../base/key.js";
@@ -27,15 +27,16 @@ import { Sender } from "./sender.js";
 
 /**
  * What an editor is given if it does not watch its document itself: the source of the document's newest state
- * (`following`), and the offline cache to write it to (`copies`). That is the case for the editor of a list's item, and
- * for a background editor, which only sends changes that were left in the offline store.
+ * (`following`), and the offline cache to write it to (`copies`). That is the case for the editor of one item in a list
+ * editor (which edits a whole collection), and for a background editor, which only sends changes that were left in the
+ * offline store.
  */
 export interface Attachment<T> {
   readonly following: Following;
   readonly copies?: Copies | undefined;
   /**
    * What the editor starts from: either an entry of unsent changes from the offline store, or the stored state and the
-   * value that the list editor has shown for the item.
+   * value that the editor of the whole collection has shown for this document.
    */
   readonly from: Owned | { readonly read: ReadResult; readonly value: T | undefined };
 }
@@ -43,8 +44,8 @@ export interface Attachment<T> {
 export class EditorDriver<T> {
   readonly draft: Draft<T>;
   /**
-   * Resolves when the editor has loaded what it starts from, out of the offline store or from its list editor. It does
-   * not wait for the cluster.
+   * Resolves when the editor has loaded what it starts from, out of the offline store or from the editor of its whole
+   * collection. It does not wait for the cluster.
    */
   readonly opened: Promise<void>;
   readonly #rebaser: Rebaser<T>;
@@ -57,14 +58,18 @@ export class EditorDriver<T> {
   /**
    * With the option `offline`, these functions resolve the waiting calls of `close` early. They are called when the
    * cluster cannot be reached and the offline store has all changes, so that `close` need not wait for the outage to
-   * end.
+   * end. They are also called when a new editor takes over changes that the offline store has, or after that store was
+   * erased.
    */
   readonly #leaving: (() => void)[] = [];
   #saveError: Error | undefined;
   #failures = 0;
   #closed: Promise<void> | undefined;
   #wake: (() => void) | undefined;
-  /** The latest run of `#save`, which may have finished. A delete of the document by the same client waits for it. */
+  /**
+   * The latest run of `#save`, which may have finished. A delete of the document by the same client waits for it.
+   * Otherwise the save could arrive after the delete, and bring the document back.
+   */
   #attempt: Promise<void> | undefined;
 
   /**
@@ -192,8 +197,8 @@ export class EditorDriver<T> {
       end: () => this.#end(),
     });
     const forgetClient = client.aborted ? undefined : onAbort(client, () => this.#wake?.());
-    // The loop awaits before its first request, so an editor that is closed at once, as under React's StrictMode, sends
-    // nothing.
+    // The loop awaits before its first request, so an editor that is closed at once sends nothing. React's StrictMode
+    // opens and closes editors in that way, to test a component's cleanup.
     await this.opened;
     if (draft.base !== undefined || draft.device !== undefined) this.#tell();
     if (hasOwnWatch) void draft.following.run(this.#closing.signal);
@@ -214,7 +219,8 @@ export class EditorDriver<T> {
 
   /**
    * Whether the editor's main loop (`#run`) should end. After `close` it still runs while a call of `flush` or `close`
-   * waits for a save, or while the offline store has unsent changes of this editor.
+   * waits for a save, or, with the option `offline`, while it has unsaved changes and the offline store has not been
+   * erased.
    */
   get #isOver(): boolean {
     const { state, device, isUnsaved, hasEnded } = this.draft;
@@ -222,7 +228,10 @@ export class EditorDriver<T> {
     return hasEnded || (isClosed(state) && this.#waiters.isEmpty && !isDelivering);
   }
 
-  /** Makes one attempt to save. If changes remain, or the attempt fails, it schedules the next one. */
+  /**
+   * Makes one attempt to save, unless nothing is unsaved or saving is paused. If changes remain, it makes sure that
+   * another attempt is scheduled. After an error, `#failed` decides whether and when to retry.
+   */
   async #save(): Promise<void> {
     const { draft } = this;
     const { write, holds, changes, life } = draft.state;
@@ -248,8 +257,8 @@ export class EditorDriver<T> {
    */
   #failed(error: unknown, changes: number, wasLastTry: boolean): void {
     const { state } = this.draft;
-    // An invalid value is not retried, because it would be rejected again. If the user has set a newer value meanwhile,
-    // that one is saved at once.
+    // An invalid value is not retried, because it would be rejected again. If the user has set a newer value during
+    // this attempt, that one is saved at once.
     const isOfValue = error instanceof ValidationError && pendingOf(state) === undefined;
     if (isTemporary(error) && !wasLastTry) this.#saveError = this.draft.located(error);
     else this.#fail(error, isOfValue ? changes : Infinity);
@@ -290,7 +299,8 @@ export class EditorDriver<T> {
 
   /**
    * Pauses saving because the same client is about to delete the document. A save that came after the delete would
-   * bring the document back. Saving resumes when the delete calls `release` (I1492).
+   * bring the document back. Saving resumes when the delete calls `release` (I1492). The result's `stored` resolves
+   * when the saves in flight have ended, with the one that was stored meanwhile, if any.
    */
   #hold(): HeldSaves {
     const { draft } = this;
@@ -342,7 +352,8 @@ export class EditorDriver<T> {
 
   /**
    * Ends this editor, so that a new one can take over its unsaved changes, as after a reload of the page. The returned
-   * function takes the new editor's `flush`, and settles this editor's waiting calls with its result.
+   * function takes the promise of the new editor's `flush`, and settles this editor's waiting calls of `flush` and
+   * `close` with its result.
    */
   #stop(): Adopted["onFlush"] {
     const { draft } = this;

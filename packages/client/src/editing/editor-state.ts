@@ -39,8 +39,9 @@ export interface Pending {
 export type Footing =
   | { readonly name: "loading" }
   /**
-   * The editor of a list's item is still decoding the stored state that it starts from. It already accepts changes,
-   * because the list editor has told it which state that is.
+   * This editor was created by a list editor (the editor of a whole collection) for one of its items, and is still
+   * decoding the stored state that it starts from. It already accepts changes, because the list editor has told it
+   * which state that is.
    */
   | { readonly name: "starting" }
   | { readonly name: "based"; readonly base: Base };
@@ -78,9 +79,9 @@ export type Write =
   | Sent
   | InDoubt
   /**
-   * Saving again could apply changes twice or bring a deleted document back, so nothing is saved until the program
-   * calls `saveAgain` or `discard`. `question` is the error `outcome-unknown` that asks for this choice, and
-   * `interrupted` is what the state of the write was before.
+   * Saving again could apply changes twice, bring a deleted document back, or write changes that were made for another
+   * cluster, so nothing is saved until the program calls `saveAgain` or `discard`. `question` is the error
+   * `outcome-unknown` that asks for this choice, and `interrupted` is what the state of the write was before.
    */
   | { readonly name: "asking"; readonly question: KvorumError; readonly interrupted: Sent | InDoubt };
 
@@ -91,7 +92,10 @@ export interface EditorState<T> {
   readonly value: T | undefined;
   /** Whether the user's last unsaved change is a delete of the document. */
   readonly isRemoved: boolean;
-  /** `changes` counts the calls of `set` and `remove` so far, and `saved` how many of them the cluster has stored. */
+  /**
+   * `changes` counts the calls of `set` and `remove` so far, and `saved` how many of them need no saving any more,
+   * because the cluster has stored them or they were dropped.
+   */
   readonly changes: number;
   readonly saved: number;
   /**
@@ -100,12 +104,16 @@ export interface EditorState<T> {
    * flag.
    */
   readonly mayRevive: boolean;
-  /** How many deletes of this document are in progress in the same client. No save starts meanwhile. */
+  /**
+   * How many deletes of this document are in progress in the same client. No save starts meanwhile. A save after the
+   * delete would bring the document back.
+   */
   readonly holds: number;
   /**
-   * Counts how often the editor has stopped waiting for the outcome of a write without storing it, for example because
-   * the save was dropped or the user has discarded it. Newer stored states are not merged into the user's value during
-   * such a wait, so a change of this number tells the rebaser to try again.
+   * Counts how often the editor has stopped waiting for the outcome of a write other than by learning that it is
+   * stored, for example because the save was dropped or the user has discarded it. Newer stored states are not merged
+   * into the user's value during such a wait, so a change of this number tells the code that merges them (`Rebaser`) to
+   * try again.
    */
   readonly releases: number;
 }
@@ -113,7 +121,8 @@ export interface EditorState<T> {
 export type EditorEvent<T> =
   | { readonly kind: "starting" }
   /**
-   * The editor of a list's item has decoded the stored state that it starts from. `base` is undefined if that failed.
+   * An editor that was created for one item of a collection has decoded the stored state that it starts from. `base` is
+   * undefined if that failed.
    */
   | { readonly kind: "started"; readonly base: Base | undefined }
   /**
@@ -130,7 +139,10 @@ export type EditorEvent<T> =
   | { readonly kind: "delete-begun" }
   /** The cluster has stored the pending save or delete. The user's further changes start from `base`. */
   | { readonly kind: "stored"; readonly base: Base }
-  /** The user has created and deleted the document before anything was sent. */
+  /**
+   * The user has created and deleted the document before anything was sent. Both changes then count as saved, without
+   * any write.
+   */
   | { readonly kind: "creation-dropped" }
   | { readonly kind: "doubt-cleared" }
   | { readonly kind: "asked"; readonly question: KvorumError }
@@ -202,7 +214,10 @@ export function pendingOf(state: State): Pending | undefined {
   return sent.name === "saving" ? sent.pending : undefined;
 }
 
-/** The newest save that may have been sent. */
+/**
+ * The newest save that may have been sent and has had no response. There can be several such saves if the page was
+ * about to unload.
+ */
 export function lastPendingOf(state: State): Pending | undefined {
   const sent = sentOf(state);
   return sent.name === "saving" ? (sent.ahead.at(-1) ?? sent.pending) : undefined;
@@ -234,7 +249,8 @@ function changeOf<T>(state: EditorState<T>, event: EditorEvent<T>): Partial<Edit
       return { value: event.value, isRemoved: event.isRemoved, changes: changes + 1 };
     case "moved":
       // A write without a response may or may not be part of a newer stored state. Merging the user's changes into that
-      // state could therefore apply them twice.
+      // state could therefore apply them twice. So the state that the changes start from (the base) must not move
+      // during such a write.
       check(footing.name !== "based" || unasked(state).name === "none", "the base stays while a write is open");
       return { footing: { name: "based", base: event.base }, value: event.value };
     case "save-begun":

@@ -28,7 +28,9 @@ export class EditorValues<T> {
 
   constructor(private readonly steps: DocumentSteps<T>) {}
 
-  /** Decodes a stored value. The result is cached, so copy it before you pass it to the program. */
+  /**
+   * Decodes a stored value. The result is cached, so copy it before you pass it to the program, which may modify it.
+   */
   async decoded(bytes: Uint8Array, { context }: Branch): Promise<T> {
     if (this.#decoded.has(bytes)) return this.#decoded.get(bytes) as T;
     const value = await this.steps.decoded(
@@ -39,7 +41,10 @@ export class EditorValues<T> {
     return value;
   }
 
-  /** Caches a value that was decoded from `bytes` elsewhere, and that the program has already seen. */
+  /**
+   * Caches a value that was decoded from `bytes` elsewhere, and that the program has already seen. Decoding the bytes
+   * again could give other values to the schema's random defaults.
+   */
   noteDecoded(bytes: Uint8Array, value: T): void {
     this.#decoded.set(bytes, value);
   }
@@ -63,7 +68,11 @@ export class EditorValues<T> {
     return this.edited(bytes, branch, await this.decoded(bytes as Uint8Array, branch), everyPath);
   }
 
-  /** Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. */
+  /**
+   * Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. `pointers`
+   * returns the paths at which the schema's defaults are written into the result, even if the user has not changed
+   * them.
+   */
   async edited(
     bytes: Uint8Array | undefined,
     branch: Branch,

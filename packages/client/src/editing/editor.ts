@@ -1,7 +1,7 @@
 /**
  * The editor of one document, which saves a user's changes in the background (docs/guide/editors.md, decision 92). This
- * is its public face. editor-state.ts has its states, and editor-driver.ts runs them. A list editor has an `Editor` for
- * each item that the user changes.
+ * is its public face. editor-state.ts has its states, and editor-driver.ts runs them. The editor of a whole collection
+ * (`ListEditor`) has an `Editor` for each item that the user changes.
  */
 import { msOf, type Duration } from "../base/durations.js";
 import type { KvorumError } from "../base/errors.js";
@@ -58,8 +58,8 @@ export class Editor<T> {
   }
 
   /**
-   * @internal Resolves when the editor has loaded its starting state, from the device or from its list. It does not
-   * wait for the cluster.
+   * @internal Resolves when the editor has loaded its starting state, from the offline store on the device or from the
+   * editor of its whole collection. It does not wait for the cluster.
    */
   get opened(): Promise<void> {
     return this.#driver.opened;
@@ -67,7 +67,7 @@ export class Editor<T> {
 
   /**
    * The value to show: the document with this editor's changes. For a missing document it is the bucket's option
-   * `initial`. Undefined while loading.
+   * `initial`. Undefined while loading, and for a missing document without that option.
    */
   get value(): T | undefined {
     return this.#driver.draft.state.value;
@@ -99,15 +99,16 @@ export class Editor<T> {
 
   /**
    * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only after the
-   * next `set`. Your program must act only on the code `outcome-unknown`, which stays until you call `saveAgain` or
-   * `discard`.
+   * next `set`. The code `outcome-unknown` is the one that needs a decision by your program: saving then stops until
+   * you call `saveAgain` or `discard`.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     return this.#driver.error;
   }
 
   /**
-   * Replaces `value` at once, and saves it after the time in the option `delay`.
+   * Replaces `value` at once, and saves it in the background, after collecting changes for the time in the option
+   * `delay`.
    * @throws ValidationError while the editor is loading, or if it is closed.
    */
   set(value: T): void {
@@ -131,7 +132,8 @@ export class Editor<T> {
 
   /**
    * Call it after the error `outcome-unknown`, to save all unsaved changes as a new write. If the earlier save was
-   * stored after all, its changes are applied twice.
+   * stored after all, its changes are applied twice. If the error was that the document has been deleted, this creates
+   * it again.
    */
   saveAgain(): void {
     this.#driver.saveAgain();
@@ -146,9 +148,9 @@ export class Editor<T> {
   }
 
   /**
-   * Stops reading, and saves the remaining changes as `flush` does. You cannot use the editor afterwards, even if this
-   * rejects. With the option `offline`, it does not wait for an outage to end once the changes are stored on the
-   * device: the client sends them later.
+   * Stops watching the document, and saves the remaining changes as `flush` does. You cannot use the editor afterwards,
+   * even if this rejects. With the option `offline`, it does not wait for an outage to end once the changes are stored
+   * on the device: the client sends them later.
    */
   close(): Promise<void> {
     return this.#driver.close();

@@ -38,8 +38,8 @@ export class FlushWaiters {
   }
 
   /**
-   * Removes all waiting calls, because another editor takes over the changes. The returned function takes that editor's
-   * `flush`, and settles the calls with its result.
+   * Removes all waiting calls, because another editor takes over the changes. The returned function takes the promise
+   * of that editor's `flush`, and settles the calls with its result.
    */
   handOver(): (flushed: Promise<void>) => void {
     const waiters = this.#take(Infinity);

@@ -27,8 +27,9 @@ export class Following {
   #readAge: Age | undefined;
 
   /**
-   * `keep` is called with each new state of the document, to cache it in the offline store. `shared` is given for an
-   * item of a list editor. It is the list's watch, whose changes to this document the list passes to {@link offer}.
+   * `keep` is called with each new state of the document that comes from the cluster, to cache it in the offline store.
+   * `shared` is given for an item of a list editor, which edits a whole collection. It is the list's watch of that
+   * collection, whose changes to this document the list passes to {@link offer}.
    */
   constructor(
     readonly steps: DocumentSteps<unknown>,
@@ -47,12 +48,15 @@ export class Following {
     return this.#hasOwnWatch ? this.#watching?.error : undefined;
   }
 
-  /** The milliseconds since a read or the watch last confirmed that `newest` is current, or Infinity if neither has. */
+  /**
+   * The milliseconds since a read or the watch last confirmed that the newest known state of the document is current,
+   * or Infinity if neither has. After a long time without that, the editor reads the document before it saves.
+   */
   get ageMs(): number {
     return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);
   }
 
-  /** Whether the cluster can be reached, as far as is known. */
+  /** Whether the last request of the watch has succeeded, so that the cluster is probably reachable. */
   get isLive(): boolean {
     return this.#watching?.isLive === true;
   }
@@ -77,8 +81,9 @@ export class Following {
     const age = new Age();
     const read = await this.steps.read(this.key, options, this.steps.deadline(options));
     LocalData.of(this.steps.transport)?.device.noteReached();
-    // If one of the key's own replicas has responded, the watch will report any write that this replica still lacks. A
-    // response from fallbacks alone may be out of date, so the read must then be repeated.
+    // If one of the key's own replicas has responded, the read need not be repeated: the document's watch will report
+    // any write that reaches this replica later. A response from fallbacks alone may be out of date, so `isStale` then
+    // asks for another read.
     this.isStale = read.quorum.fallbacks >= read.quorum.received;
     this.#readAge = age;
     this.#noteResponse();
@@ -87,15 +92,18 @@ export class Following {
   }
 
   /**
-   * Call it when a save has succeeded. `after` is the key's state from its response, and becomes `newest` unless a
-   * newer state is known.
+   * Call it when a save has succeeded. `after` is the key's state from its response, and becomes the newest known state
+   * (`newest`) unless a newer state is known.
    */
   wrote(after: ReadResult): void {
     this.#noteResponse();
     this.offer(after, true);
   }
 
-  /** Makes a state from the offline store `newest`, unless a state from the cluster or a newer one is already known. */
+  /**
+   * Takes a state from the offline store as the newest known state of the document (`newest`). It is ignored if a state
+   * from the cluster is already known, or another one with writes that `read` lacks.
+   */
   restore(read: ReadResult): void {
     if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
     this.newest = read;
@@ -149,8 +157,8 @@ export function missingState(
 }
 
 /**
- * Whether two states are the same, and from the same cluster. Each cluster seals contexts with its own secret, so equal
- * contexts come from one cluster. An empty context proves nothing.
+ * Whether two states are the same, and from the same cluster. Each cluster signs causal contexts with its own secret,
+ * so equal contexts come from one cluster. An empty context proves nothing.
  */
 function isSameState(a: ReadResult, b: ReadResult): boolean {
   return (

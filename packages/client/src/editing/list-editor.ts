@@ -1,7 +1,7 @@
 /**
- * The editor of a whole collection (docs/guide/editors.md, decision 108). It has no logic of its own for saving or
- * merging. One watch and one range query keep its rows up to date, and each row that the user changes gets an
- * {@link Editor}.
+ * The editor of a whole collection, that is, of all documents that share a key and differ in their sort keys
+ * (docs/guide/editors.md, decision 108). It has no logic of its own for saving or merging. One watch and one range
+ * query keep its rows up to date, and each row that the user changes gets an {@link Editor}.
  */
 import { keyProblem, sharedLimits, sortProblem } from "@kvorum/core/client";
 import { markRaw } from "../base/reactivity.js";
@@ -100,8 +100,9 @@ export class ListEditor<T> {
   }
 
   /**
-   * The error of reading the collection, or else that of the first item that has one. The code `outcome-unknown` and
-   * errors of the offline store take precedence.
+   * The error of reading the collection, or else that of the first item that has one. The code `too-large`, for a
+   * collection that exceeds this editor's limits, comes before both. Next come an item's `outcome-unknown` and errors
+   * of the offline store.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     const { copies, watching } = this.#list;
@@ -111,9 +112,11 @@ export class ListEditor<T> {
   }
 
   /**
-   * Creates or replaces an item at once, and saves it after the time in the option `delay`. An item that the list does
-   * not show counts as new.
-   * @throws ValidationError if the editor is closed or full, or if the stored item cannot be read.
+   * Creates or replaces the item with the sort key `sort` at once, and saves it after collecting changes for the time
+   * in the option `delay`. An item that the list does not show counts as new, and not as an edit of a value that the
+   * cluster may have for it.
+   * @throws ValidationError if `sort` is invalid, if `value` is undefined, if the editor is closed or would exceed its
+   * limit on the collection's size, or if the stored item cannot be read.
    */
   set(sort: string, value: T): void {
     if (value === undefined)
@@ -124,7 +127,8 @@ export class ListEditor<T> {
 
   /**
    * Deletes an item as the list shows it. A concurrent change by another user survives, in conflict with the delete.
-   * @throws ValidationError in the same cases as `set`, and while the editor is loading.
+   * @throws ValidationError in the same cases as `set`, and for an item that is not known yet while the editor is
+   * loading.
    */
   delete(sort: string): void {
     if (!this.#isLoaded && !this.#rows.has(sort))
@@ -164,7 +168,7 @@ export class ListEditor<T> {
     this.#changed(true);
   }
 
-  /** Stops reading, and closes the editors of the items as `Editor.close` does. */
+  /** Stops watching the collection, and closes the editors of the items as `Editor.close` does. */
   close(): Promise<void> {
     this.#stopping.abort();
     this.#list.copies?.close();
@@ -200,7 +204,8 @@ export class ListEditor<T> {
 
   async #run(): Promise<void> {
     const { copies, watching } = this.#list;
-    // Wait before the first request, so that a list that is closed at once, as under React's StrictMode, sends nothing.
+    // Wait before the first request, so that a list that is closed at once sends nothing. React's StrictMode opens and
+    // closes editors in that way, to test a component's cleanup.
     await Promise.resolve();
     if (copies !== undefined && this.#closed === undefined) await this.#openLocal(copies);
     await watching.run(this.#stopping.signal, (page) => this.#take(page));
@@ -216,7 +221,7 @@ export class ListEditor<T> {
       for (const owned of this.#closed === undefined ? records : []) {
         const row = this.#rowOf(itemKeyOf((owned.waiting as Adopted).key).sort ?? "");
         // A row's editor takes only one entry of unsent changes from the offline store. If another tab has left a
-        // second entry for the same item, a background editor sends that one.
+        // second entry for the same item, that one is sent by a separate editor that the program never sees.
         if (row.editor === undefined) opening.push(row.attach(owned).opened);
       }
     });
@@ -234,7 +239,8 @@ export class ListEditor<T> {
     if (this.#isStale) await this.#readAll();
     else if (changes.length > 0) this.#checkSize([...this.#rows.values()].map(({ following }) => following.newest));
     // Read the items whose state is uncertain, one by one. The watch may have reported an item from a replica that is
-    // behind. And an edited item that the range query did not return may be deleted, or not saved yet.
+    // behind. And an item with changes on this device that the range query did not return may be deleted, or not saved
+    // yet.
     const unclear = [...this.#rows.values()].filter(({ following }) => following.isStale && !signal.aborted);
     await Promise.all(unclear.map(({ following }) => following.read({ signal })));
   }
@@ -285,8 +291,8 @@ export class ListEditor<T> {
   }
 
   /**
-   * If the collection exceeds the limits of a list editor, this stops the watch and throws. Unsaved changes are still
-   * sent.
+   * If the collection exceeds the number of items or bytes that a list editor may hold in memory, this stops the watch
+   * and throws. Unsaved changes are still sent.
    */
   #checkSize(reads: readonly (ReadResult | undefined)[]): void {
     const present = reads.filter((read): read is ReadResult => read !== undefined && read.siblings.length > 0);

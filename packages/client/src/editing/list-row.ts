@@ -1,6 +1,7 @@
 /**
- * One item of a list editor. Until the user changes the item, its row only decodes the newest state. From then on, the
- * row has an `Editor`.
+ * A row is one document in a list editor, which edits a whole collection. Until the user changes that document, the row
+ * only decodes its newest stored state. From then on, or if the offline store has unsent changes to it, the row has an
+ * `Editor`.
  */
 import { errorAt } from "../base/error-at.js";
 import { copyWithOrigins } from "../values/codecs/edits/origins.js";
@@ -27,7 +28,7 @@ export interface ListItem<T> extends Pick<Editor<T>, "error" | "stored"> {
   readonly status: "unsaved" | "saved";
 }
 
-/** What the rows of a list share. */
+/** What the editor of a collection passes to each of its rows, of which it has one for each document. */
 export interface RowContext<T> {
   readonly steps: DocumentSteps<T>;
   readonly key: string;
@@ -73,7 +74,10 @@ export class Row<T> {
     return this.unreadable ?? (this.editor ? this.editor.error : this.#decoded?.error);
   }
 
-  /** The item as the list shows it. Undefined if the document is missing or cannot be read. */
+  /**
+   * The item as the list shows it. Undefined if the document is missing, has been deleted by the user, or cannot be
+   * read.
+   */
   get item(): ListItem<T> | undefined {
     const { editor, error, sort } = this;
     const stored = editor?.stored ?? this.#decoded?.stored;

@@ -19,7 +19,8 @@ export type Conflict = Pick<OpenPath, "path" | "steps"> & {
 export class EnteredFields {
   /**
    * Maps the path of each field that the user has changed to the lines of text that the user has written in it. The
-   * list is empty if the field is not a text.
+   * list is empty if the field is not a text. `ownValue` uses the lines to recognize the user's version of a text in a
+   * conflict.
    */
   readonly #paths = new Map<string, readonly string[]>();
 
@@ -36,8 +37,8 @@ export class EnteredFields {
   }
 
   /**
-   * Removes the fields that other writers have changed from `before` to `after`. A list or a text of several lines
-   * stays, because it may still contain the user's change.
+   * Stops counting fields as changed by this user if other writers have changed them from `before` to `after`. A list
+   * or a text of several lines stays, because it may still contain the user's change.
    */
   replace(before: Json | undefined, after: Json): void {
     forEachChange(before, after, "", (path, value) => {
@@ -53,7 +54,7 @@ export class EnteredFields {
 
   /**
    * Finds the conflicting value that is the user's own, by comparing each with `shown`, the document as the user last
-   * saw it. Undefined if none matches.
+   * saw it. For a text, the closest match counts. Undefined if none matches, or if several texts match equally well.
    */
   ownValue(conflict: Conflict, shown: Json | undefined): { value: Json | undefined } | undefined {
     const value = valueAt(shown, conflict.steps);
@@ -76,7 +77,10 @@ export class EnteredFields {
   }
 }
 
-/** The path of the field that contains the conflict. A list counts as one field, so the path ends at the first list. */
+/**
+ * The path of the field that contains the conflict. A list counts as one field, so the result ends at the first list on
+ * the way to the conflict.
+ */
 function fieldOf({ steps }: Conflict): string {
   const listAt = steps.findIndex((step) => typeof step !== "string");
   return (steps.slice(0, listAt < 0 ? undefined : listAt) as string[]).map(stepText).join("");

@@ -18,9 +18,9 @@ import { missingState } from "./following.js";
 import type { Rebaser } from "./rebaser.js";
 
 /**
- * If the cluster has not confirmed the editor's state for this many milliseconds, a save reads the document first. The
- * document may have been deleted meanwhile, and its tombstone garbage collected, so that the save would silently bring
- * it back.
+ * If neither a read nor the watch has shown for this many milliseconds that the editor knows the document's newest
+ * state, a save reads the document first. The document may have been deleted meanwhile, and its tombstone garbage
+ * collected, so that the save would silently bring it back.
  */
 const SILENCE_MAX_MS = 60_000;
 
@@ -29,7 +29,10 @@ const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving th
 const CLUSTER_CHANGED = "the changes were made for another cluster, or before this one was restored";
 
 export class Sender<T> {
-  /** The last save that the cluster has acknowledged. */
+  /**
+   * The last save that the cluster has acknowledged. A delete of the document by the same client looks at it, to find
+   * out what a save in flight has written.
+   */
   lastStored: StoredSave | undefined;
   /** Whether a save has been sent, and is waiting for its response. */
   #isSending = false;
@@ -74,7 +77,10 @@ export class Sender<T> {
     return isRemoved || write.name === "deleting" ? this.#sendRemoval() : this.#saveChanges();
   }
 
-  /** Call it when the page may unload, to send the latest changes without waiting for an earlier save's response. */
+  /**
+   * Call it when the page may unload, to send the latest changes without waiting for an earlier save's response. It
+   * does nothing unless a save is in flight.
+   */
   hurry(): void {
     if (this.#isSending) void this.#sendAhead();
   }
@@ -101,7 +107,8 @@ export class Sender<T> {
     const isGone = (): boolean => draft.base?.branch.bytes !== undefined && following.newest?.siblings.length === 0;
     const isSilent = following.ageMs > SILENCE_MAX_MS;
     // Read before saving if the document seems deleted, if the known state is old, or if it has never come from the
-    // cluster. The last is the case for a new item of a list, for which the cluster may still have a tombstone.
+    // cluster. The last is the case for an item that the user has just added to a collection, for whose key the cluster
+    // may still have a tombstone.
     if (isGone() || isSilent || !following.isConfirmed) {
       const ask = (): Promise<ReadResult> => following.read();
       const read = (await (isSilent ? ask() : unlessPageEnds(ask))) ?? following.newest;
@@ -175,7 +182,7 @@ export class Sender<T> {
   /**
    * Sends the user's latest changes while the previous save is still waiting for its response, because the page may
    * unload before that arrives. The new save names the previous one, and the owner applies it as an edit of that save's
-   * value (I1491).
+   * value (I1491). Nothing is sent early in some cases, such as a delete, or a change at a path that is in conflict.
    */
   async #sendAhead(): Promise<void> {
     const { draft } = this;
@@ -205,9 +212,12 @@ export class Sender<T> {
 
   /**
    * Retries a save whose outcome is unknown. For `REPEAT_MAX_MS`, the cluster recognizes its idempotency key, so it is
-   * simply sent again. After that, the editor reads the document to decide (I1252):
+   * simply sent again. After that, the editor reads the document, and the first of these rules that applies decides
+   * (I1252):
+   * - If the document shows that the cluster would still recognize the retry, the save is sent again.
    * - If the document already has all changes of the save, the save counts as stored.
-   * - If the cluster would still recognize the retry, or applying the save twice is harmless, it is sent again.
+   * - If the document has not been deleted, and either has had no write since or would not be harmed by applying the
+   *   save twice, the save is sent again.
    * - If the document is gone, or the user has deleted it since, the save is dropped.
    * - Otherwise the editor reports `outcome-unknown`, and the program must choose.
    */
@@ -235,9 +245,9 @@ export class Sender<T> {
   }
 
   /**
-   * Decides whether changes from an outdated entry of the offline store may be saved, although any of them may have
-   * been sent already. They may if applying them twice is harmless, or if the document has had no write since the state
-   * that they start from. Otherwise this throws `outcome-unknown`.
+   * Decides whether to save changes that were restored from a possibly outdated entry of the offline store, so that an
+   * earlier editor may have sent any of them already. They may be saved if applying them twice is harmless, or if the
+   * document has had no write since the state that they start from. Otherwise this throws `outcome-unknown`.
    */
   async #settleAll(): Promise<void> {
     const { draft } = this;

@@ -15,7 +15,10 @@ import type { DocumentSteps } from "../kinds/documents/steps.js";
 export class Watching {
   /** The error that keeps the watch from delivering changes. Undefined again once a request has succeeded. */
   error: Error | undefined;
-  /** The time since the cluster last confirmed that the watch has delivered all changes. */
+  /**
+   * The time since the watch's last successful request began. It tells an editor how out of date its knowledge of the
+   * document may be.
+   */
   age: Age | undefined;
   /** Whether the watch's last request has succeeded, so that the cluster is probably reachable. */
   isLive = false;
@@ -29,8 +32,8 @@ export class Watching {
 
   /**
    * Passes each page of changes to `take`, until `signal` aborts or the client is closed. It never rejects. An error of
-   * a request or of `take` is reported in `error`. The next request then asks for a response at once, instead of
-   * waiting for a change.
+   * a request or of `take` is retried, and from the second failure in a row it is reported in `error`. The first
+   * request, and each one after a failure, asks for a response at once, instead of waiting for a change.
    */
   async run(signal: AbortSignal, take: (page: ChangePage) => Promise<void>): Promise<void> {
     const { name: bucket, transport } = this.steps;

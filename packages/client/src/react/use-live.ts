@@ -6,7 +6,10 @@ import type { KvorumError } from "../base/errors.js";
 import { placeOf, useStore } from "./use-store.js";
 
 export interface UseLiveOptions extends Omit<LiveOptions, "signal" | "also"> {
-  /** Further buckets or collections that `read` uses. An entry that is null or undefined is left out. */
+  /**
+   * Further buckets or collections that `read` uses, so that their changes also run it again. An entry that is null or
+   * undefined is left out.
+   */
   readonly also?: readonly (LiveSource | null | undefined)[] | undefined;
   /**
    * If true, `value` keeps the previous result while the hook loads again, unless the client has changed or `source` is
@@ -73,7 +76,8 @@ function usePrevious<R>(state: LiveState<R>, client: unknown): LiveState<R> {
 
 /**
  * Runs a live query, and passes each result to `show`, until the returned function is called. If an error such as
- * `forbidden` ends the query, it is restarted after a pause, because a component could not do that itself.
+ * `forbidden` ends the query, it is restarted after a pause, because a component could not do that itself. It is not
+ * restarted if the client has been closed.
  */
 function follow<R>(
   source: LiveSource,

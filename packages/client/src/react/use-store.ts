@@ -1,6 +1,6 @@
 /**
- * The common base of the hooks: an external store that is kept while the hook's inputs stay equivalent, and that runs
- * only while React is subscribed to it.
+ * The common base of the hooks: a source of state outside React (a store, in the sense of `useSyncExternalStore`) that
+ * is kept while the hook's inputs stay equivalent, and that runs only while React is subscribed to it.
  */
 import { useInsertionEffect, useState, useSyncExternalStore } from "react";
 import { fingerprintOf } from "../calls/fingerprint.js";
@@ -69,7 +69,9 @@ interface Handle {
 
 /**
  * Returns a list that identifies a bucket or a collection. It has equal elements for all objects that stand for the
- * same one in the same client. For a program's own wrapper, only its `name` and `key` count.
+ * same one in the same client. A hook compares these lists, so that it does not restart when a render creates a new
+ * such object. For a program's own wrapper without the properties `bucket` and `owner`, only its `name` and `key`
+ * count.
  */
 export function placeOf(source: object | null | undefined): unknown[] {
   if (!source) return [];

@@ -1,12 +1,12 @@
 /**
- * Generates the test cases for `checkResolver`, each of which is three values. It takes all combinations if there are
- * few samples, and a random selection if there are many. With a fast-check arbitrary, fast-check generates them, and
- * can shrink a failing case.
+ * Generates the test cases for `checkResolver`, each of which is three values. From a list of sample values, it takes
+ * all combinations if there are few samples, and a random selection if there are many. With a fast-check arbitrary,
+ * fast-check generates them, and can shrink a failing case.
  */
 import { Rng } from "@kvorum/core/client";
 
 export interface CheckOptions {
-  /** Number of cases to try (default 200). */
+  /** How many groups of three values to try (default 200). If the samples allow fewer, each is tried once. */
   readonly cases?: number | undefined;
   /** Seed of the random choices. The same seed repeats a run. */
   readonly seed?: number | undefined;

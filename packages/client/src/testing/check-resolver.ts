@@ -44,7 +44,8 @@ const laws: readonly Law[] = ["total", "deterministic", "commutative", "idempote
  *   allowed);
  * - *deterministic*: two calls return the same;
  * - *commutative*: the order of the siblings does not matter;
- * - *idempotent*: two equal values resolve to that value;
+ * - *idempotent*: a second copy of a sibling does not change the result, and a value that was resolved from two equal
+ *   ones stays the same if it is resolved with itself;
  * - *associative*: resolving two siblings, writing the result back and resolving it with the third gives the same as
  *   resolving all three at once. The written value has the timestamp of the newest sibling it was made of.
  *
@@ -63,7 +64,9 @@ export async function checkResolver<T>(
   return { cases: cases.tried, laws };
 }
 
-/** The first law that fails for these three values, with its counter-example. */
+/**
+ * The first law of a safe resolver (such as commutativity) that fails for these three values, with its counter-example.
+ */
 function brokenLaw<T>(resolver: Resolver<T>, triple: readonly T[]): ResolverLawError | undefined {
   const siblings = triple.map((value, place) => siblingOf(value, place));
   const all = [breaksTotal, breaksPair, breaksTwin, breaksGroups, breaksOrder, breaksRepetition];
@@ -88,7 +91,8 @@ function firstBroken<T>(
       if (found !== undefined) return found;
     }
   } catch (error) {
-    // The resolver leaves this conflict to a person. There is no value to which a law could apply.
+    // With these errors, a resolver leaves the conflict to a person, which is allowed. There is then no result to
+    // check.
     if (error instanceof Undecided || error instanceof ConflictError) return undefined;
     return new ResolverLawError("total", `for ${listed(siblings)} it throws ${String(error)}`);
   }

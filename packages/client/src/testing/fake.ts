@@ -33,8 +33,8 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
   readonly #faults: FaultyTransport;
   readonly #parts: FakeParts;
   /**
-   * The grant key to pass to `signGrant`. It is the same for all fakes, and its token may read, list and write in all
-   * buckets.
+   * The secret with which a test signs grants for this fake: pass it to `signGrant`. It is the same for all fakes. Its
+   * grants can allow reading, listing and writing in any bucket.
    */
   readonly grantKey: string;
 

@@ -45,11 +45,15 @@ export type FaultyOperation = "get" | "put" | "delete" | "list" | "commit" | "wa
 
 const OPERATIONS: readonly FaultyOperation[] = ["get", "put", "delete", "list", "commit", "watch"];
 
-/** Selects the requests that fail, how many, and how. A field that is not set matches every request. */
+/**
+ * Selects the requests that fail, how many, and how. Of `operation`, `bucket`, `key` and `sort`, one that is not set
+ * matches every request.
+ */
 export interface Fault {
   /**
    * The kind of request that fails. Each read of `kv.transaction` counts as a `get`, and its final write as a `commit`;
-   * they match if any of their keys does. A page of a range counts as a `list`.
+   * they match if any of their keys does. A page of a range counts as a `list`. A request of a subscription counts as a
+   * `watch`.
    */
   readonly operation?: FaultyOperation;
   readonly bucket?: string;

@@ -1,6 +1,6 @@
 /**
- * Lets clients with grants connect to the fake's node (I1286). They use the real protocol over a pair of in-memory
- * sockets, so the node's own code checks each handshake and each request.
+ * Lets clients with grants connect to the node of a fake, the in-memory Kvorum for tests (I1286). They use the real
+ * protocol over a pair of in-memory sockets, so the node's own code checks each handshake and each request.
  */
 import {
   allMessages,
@@ -25,8 +25,9 @@ import { SlabPool } from "../connection/slab-pool.js";
 const TOKEN_ID = "0".repeat(12);
 
 /**
- * The access control settings of the fake's node. They use a constant in place of the cluster's secret key, so that all
- * fakes have the same grant key, and a program can read it once at its start.
+ * The access control settings of the node of a fake, the in-memory Kvorum for tests. They use a constant in place of
+ * the cluster's secret key, so that all fakes have the same key for signing grants, and a program under test can read
+ * that key once at its start.
  */
 export const accessOptions: NonNullable<StartOptions["access"]> = {
   isWanted: true,
@@ -36,7 +37,10 @@ export const accessOptions: NonNullable<StartOptions["access"]> = {
   hmac: (key, text) => hmacSha256(typeof key === "string" ? key : "fake", text),
 };
 
-/** Creates the token that signs grants, and returns its grant key. */
+/**
+ * Adds an access token that may sign grants to the in-memory node for tests, and returns the key with which those
+ * grants are signed.
+ */
 export function addSigner(access: Access, primitives: Primitives): Promise<string> {
   const token = {
     ...({ kind: "access", name: "fake", rights: ["read", "list", "write"], buckets: [], grants: true } as const),
@@ -52,8 +56,9 @@ export function addSigner(access: Access, primitives: Primitives): Promise<strin
 }
 
 /**
- * Returns a dialer that connects to the fake's node through in-memory sockets. It acts like a connection to a URL:
- * there is one address, and the client does not route by the ring.
+ * Returns a dialer, from which a client gets its sockets. This one connects to the in-memory node for tests, through
+ * sockets that are in memory too. It acts like a connection to a URL: there is one address, and the client does not
+ * route by the ring.
  */
 export function dialerOf(starter: Starter, { text }: Primitives): Dialer {
   const options = {

@@ -11,7 +11,7 @@ const AGES_MS = [2, 3, 1, 5, 4];
 
 /**
  * Creates the sibling at index `place` of a set of concurrent versions. Each index has its own actor and timestamp, and
- * its clock covers none of the others.
+ * its vector clock covers none of the other siblings.
  */
 export function siblingOf<T>(value: T, place: number): Sibling<T> {
   const actor = `0000000000${place.toString(16).padStart(2, "0")}`;

@@ -14,8 +14,8 @@ interface ChorePlan {
    */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /**
-   * Called after each failed run. `isNew` is true if the error is worth reporting: it is not caused by an outage, and
-   * it differs from the last error that was worth reporting.
+   * Called after each failed run. `isNew` is true if the error is worth reporting: it is permanent or comes from the
+   * user's rate limit, and its code (or else its message) differs from the last error that was worth reporting.
    */
   readonly onFailure: (error: Error, isNew: boolean) => void;
   /** Aborting this signal stops the job permanently: no further run starts. */
@@ -43,8 +43,8 @@ export class Chore {
   }
 
   /**
-   * Starts a requested run without its delay. Resolves when that run has ended, or when a run that was already in
-   * progress has failed.
+   * If a run is requested or waiting to be retried, starts it without its delay, but only after any run in progress has
+   * succeeded. Resolves when both runs have ended, or when the one in progress has failed. It never rejects.
    */
   async hurry(): Promise<void> {
     if (this.#cancelWait !== undefined) this.#start();
@@ -61,7 +61,10 @@ export class Chore {
     if (this.#lastFailure === "forbidden") void this.hurry();
   }
 
-  /** Resets the backoff, so that the next failure counts as the first. */
+  /**
+   * Resets the backoff, so that the next failure counts as the first. It also forgets the last error, so that the same
+   * error is reported again.
+   */
   recovered(): void {
     this.#failures = 0;
     this.#lastFailure = undefined;
@@ -118,8 +121,9 @@ export function isOverShare(error: Error): boolean {
 
 /**
  * Whether an error is caused by an outage, so that a retry may succeed. The client's own `isTemporary` cannot be used
- * here. The installed Yjs adapter would get a bundled copy of that function, whose `instanceof` tests for other error
- * classes than the program's client throws.
+ * here. In the installed package, a program runs a bundled copy of the client, which does not include this Yjs code. A
+ * relative import would load a second copy of that function and of the error classes, so its `instanceof` would not
+ * match the errors that the program's client throws.
  */
 export function isTemporary(error: unknown): boolean {
   return error instanceof KvorumError && (isPassing(error) || error.code === "protocol");

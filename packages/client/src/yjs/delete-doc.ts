@@ -1,4 +1,4 @@
-/** Deletes all items of a Yjs document. */
+/** Deletes a Yjs document, which is stored as many items (values with sort keys) under one key. */
 import type { Kvorum } from "@kvorum/client";
 import { warnOf } from "./events.js";
 import { StoredDoc } from "./stored-doc.js";
@@ -10,8 +10,8 @@ export interface DeleteDocOptions {
 
 /**
  * Deletes a Yjs document, and resolves also if there is none. It needs the permissions `read` and `write`. It is not
- * atomic: after a failure, call it again. A provider that has the document open reports the delete, and stores the
- * document again only if its user edits it.
+ * atomic: after a failure, call it again. A `KvorumProvider` that has the document open reports the delete, and stores
+ * the document again only if its user edits it.
  * @throws ValidationError if the bucket is not ordered or is strongly consistent, or if none of the key's items belongs
  * to a Yjs document; also the errors of a range query and of a delete.
  */

@@ -1,5 +1,6 @@
 /**
- * The events of a provider. They have the names and arguments of y-websocket's, so that code for that provider keeps
+ * The events of a provider, the object that keeps a Yjs document in sync with the cluster. `status`, `sync` and
+ * `synced` have the names and arguments of those of y-websocket, Yjs's usual provider, so that code for it keeps
  * working.
  */
 import { warn } from "#platform";
@@ -10,15 +11,22 @@ export type ProviderStatus = "connecting" | "connected" | "disconnected";
 /** The events of a provider, with their listeners. */
 export interface ProviderEvents {
   status: (event: { status: ProviderStatus }) => void;
-  /** Emitted when the provider's property `synced` has changed. */
+  /**
+   * Emitted when the provider's property `synced` has changed, which says whether the document is loaded and the
+   * changes of others are arriving.
+   */
   sync: (isSynced: boolean) => void;
-  /** The same as `sync`. */
+  /** The same as the event `sync`, under the other name that y-websocket has for it. */
   synced: (isSynced: boolean) => void;
-  /** Emitted when the provider's property `saved` has changed. */
+  /**
+   * Emitted when the provider's property `saved` has changed, which says whether the cluster has all changes of the
+   * document.
+   */
   saved: (isSaved: boolean) => void;
   /**
-   * Emitted for an invalid item, for a document that was deleted or restored from a backup, and for an error that is
-   * not temporary, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning.
+   * Emitted for problems such as a stored item that is not a valid Yjs update, a document that was deleted or restored
+   * from a backup, or an error that is not temporary, like a missing permission. The provider keeps trying, unless it
+   * is destroyed or its client is closed. Without a listener, it prints a warning.
    */
   error: (error: Error) => void;
 }
@@ -47,12 +55,15 @@ export class Events {
 }
 
 /**
- * For each document, its providers that are synced. There can be several, because one that is being destroyed may
- * overlap with its successor.
+ * For each document, the providers that have loaded it and are receiving its changes (that are *synced*). There can be
+ * several, because one that is being destroyed may overlap with its successor.
  */
 const syncedProviders = new WeakMap<Y.Doc, Set<object>>();
 
-/** Emits `sync` on the document, from which Yjs derives its `whenSynced` and `whenLoaded`. */
+/**
+ * Emits `sync` on the document, from which Yjs derives its `whenSynced` and `whenLoaded`. The loss of sync is emitted
+ * only if no other provider of the same document is still synced.
+ */
 export function emitSyncOn(doc: Y.Doc, isSynced: boolean, provider: object): void {
   const synced = syncedProviders.get(doc) ?? new Set();
   syncedProviders.set(doc, synced);

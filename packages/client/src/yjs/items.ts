@@ -1,22 +1,28 @@
-/** Converts Yjs updates to the items of a collection, and back (design/formats/yjs.md). */
+/**
+ * Converts Yjs updates to the items of a collection (values under one key, each with its own sort key), and back
+ * (design/formats/yjs.md).
+ */
 import { randomUUID } from "#platform";
 import { includes, spansOf, type Spans } from "./spans.js";
 import { deletedBy, merged, summaryOf } from "./updates.js";
 
-/** The prefix of the sort keys of updates. The digit is the version of the format. */
+/**
+ * The prefix of the sort keys under which a document's Yjs updates are stored. The digit is the version of the format.
+ */
 export const UPDATES = "u1/";
 const GENERATION_DIGITS = 10;
 const SORT_KEY = /^(u1\/(\d{10})\/[\da-f]{32}(?:\/([1-9]\d{0,5}))?)(?:\/(0|[1-9]\d{0,5}))?$/;
 
 /**
- * The approximate cost of reading one item in addition to its value, expressed in bytes. It makes many small updates
- * count toward compacting a document.
+ * The approximate cost of reading one stored Yjs update in addition to its content, expressed in bytes. A document's
+ * updates are merged into one (compacted) when they cost too much to read, and this makes many small updates count
+ * toward that.
  */
 const ITEM_WEIGHT_BYTES = 256;
 const COMPACTED_WEIGHT_BYTES_MIN = 16 * 1024;
 /**
- * A document with more updates than this is compacted, whatever their size. Otherwise a large document would collect
- * tens of thousands of tiny updates of single keystrokes, and load slowly.
+ * If a Yjs document has more stored updates than this, they are merged into one (compacted), whatever their size.
+ * Otherwise a large document would collect tens of thousands of tiny updates of single keystrokes, and load slowly.
  */
 const UPDATES_MAX = 2_000;
 
@@ -27,11 +33,15 @@ export interface Item {
   readonly context: string;
 }
 
-/** One stored Yjs update. It is one item, or if it is large, several items that each hold a piece of it. */
+/**
+ * One stored Yjs update. It is one item (a value with its own sort key) in the document's collection, or if it is
+ * large, several items that each hold a piece of it.
+ */
 export interface Entry {
   /**
-   * Orders the updates by compaction. It is 0 for a user's changes, and the result of a compaction has a higher
-   * generation than all updates that it replaces.
+   * Says how the update came about. It is 0 for a user's changes. A compaction merges the document's stored updates
+   * into one, and gives that a higher generation than all updates that it replaces. The generation leads the sort key,
+   * so the result sorts after them.
    */
   readonly generation: number;
   /**
@@ -41,11 +51,14 @@ export interface Entry {
   readonly items: Map<number, Item>;
   /** The whole update. Undefined while a piece is missing, or if the items hold no valid update. */
   update?: Uint8Array | undefined;
-  /** The ranges of Yjs clock values that `update` inserts and deletes. They are computed when they are first needed. */
+  /**
+   * The ranges of Yjs clock values that `update` inserts and deletes. They are computed when they are first needed.
+   * They show whether a merged update includes this one.
+   */
   spans?: Spans | undefined;
   /**
-   * True if one of the stored versions (siblings) of this entry is not a valid Yjs update. A compaction does not delete
-   * such an entry.
+   * True if one of the stored versions (siblings) of this entry is not a valid Yjs update. When the document's updates
+   * are merged into one and the old ones are deleted, such an entry is kept.
    */
   isInvalid?: boolean;
   weightBytes: number;
@@ -53,7 +66,7 @@ export interface Entry {
 
 /**
  * The lowest sort key that an update of this generation can have. A user's changes have generation 0, and each
- * compaction writes a higher one.
+ * compaction, which merges the stored updates into one, writes its result with a higher generation than theirs.
  */
 export function startOf(generation: number): string {
   return `${UPDATES}${String(Math.min(generation, 10 ** GENERATION_DIGITS - 1)).padStart(GENERATION_DIGITS, "0")}/`;
@@ -61,7 +74,8 @@ export function startOf(generation: number): string {
 
 /**
  * The puts that store an update, in the order in which they must be sent. An update above `bytesMax` is split into
- * pieces.
+ * pieces. `generation` becomes part of the sort keys: it is 0 for a user's changes, and higher for the result of
+ * merging stored updates.
  */
 export function putsOf(update: Uint8Array, generation: number, bytesMax: number): [sort: string, value: Uint8Array][] {
   const name = startOf(generation) + randomUUID().replaceAll("-", "");
@@ -72,13 +86,17 @@ export function putsOf(update: Uint8Array, generation: number, bytesMax: number)
     update.subarray(at * bytesMax, (at + 1) * bytesMax),
   ]);
   const summary: [string, Uint8Array] = [`${name}/${count}/0`, summaryOf(update)];
-  // The summary lists what the update contains, and a compaction needs it to delete an update whose pieces are
-  // incomplete. It is written before and after the pieces, because a concurrent compaction may delete it together with
-  // the first pieces. No compaction could then ever delete the later ones.
+  // The summary lists what the update contains, without the content. A compaction (which merges the stored updates into
+  // one, and deletes the old ones) needs it to delete an update whose pieces are incomplete. The summary is written
+  // before and after the pieces, because a concurrent compaction may delete the first copy together with the first
+  // pieces. Without the second copy, no compaction could then ever delete the later pieces.
   return summary[1].length > bytesMax ? pieces : [summary, ...pieces, summary];
 }
 
-/** Assembles the stored updates from the items that a reader has seen. */
+/**
+ * Assembles a document's stored Yjs updates from the items of its collection that a read or a watch has returned. A
+ * large update is split over several items.
+ */
 export class Entries {
   readonly #byName = new Map<string, Entry>();
 
@@ -93,8 +111,9 @@ export class Entries {
   }
 
   /**
-   * Whether the document should be compacted: it has too many updates, or all except the largest together cost more to
-   * read than the largest does. Compacting earlier would send the whole document to each viewer too often.
+   * Whether the document's stored updates should be merged into one (compacted). That is so if there are too many, or
+   * if all except the largest together cost more to read than both the largest and a fixed minimum. Compacting earlier
+   * would send the whole document to each viewer too often.
    */
   get needCompaction(): boolean {
     const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
@@ -105,7 +124,10 @@ export class Entries {
     );
   }
 
-  /** Adds an item. Returns its update, or undefined if that is invalid or still lacks pieces. */
+  /**
+   * Adds a stored item, which holds a Yjs update or a part of one. Returns the whole update. Undefined if that is
+   * invalid or still lacks pieces, or if the item is only the summary of a split update (its number is 0).
+   */
   add(item: Item): Uint8Array | undefined {
     const place = placeOf(item.sort);
     if (place === undefined) {
@@ -126,8 +148,8 @@ export class Entries {
     entry.update = valid.length > 0 ? merged(valid) : undefined;
     entry.spans = undefined;
     entry.isInvalid = valid.length < versions.length;
-    // Count the content that this update deletes toward the cost of reading it. A deletion is small, but until a
-    // compaction the deleted text still takes space in the update that inserted it.
+    // Count the content that this update deletes toward the cost of reading it. A deletion is small, but until the
+    // stored updates are merged into one, the deleted text still takes space in the update that inserted it.
     entry.weightBytes = ITEM_WEIGHT_BYTES + (entry.update?.length ?? 0) + 2 * (deleted[0] ?? 0);
     if (entry.isInvalid) this.onInvalid(name);
     return entry.update;
@@ -135,7 +157,8 @@ export class Entries {
 
   /**
    * Forgets an item that has been deleted in the cluster. Returns "unreplaced" if the item was part of an update whose
-   * content no known result of a compaction includes, so that this content may be lost.
+   * content no known update of a higher generation includes, so that this content may be lost. A compaction, which
+   * merges updates into one, writes such an update before it deletes the old ones.
    */
   delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};

@@ -33,9 +33,9 @@ export async function loadDoc(
   const stored = new StoredDoc(kv, bucket, key, onError);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   const entries = await stored.read(signal);
-  // Read the results of compactions (generation 1 and higher) again. Of two concurrent compactions, the later one's
-  // result may sort first, so that the read above has missed it. A provider does not need this, because its watch
-  // reports that result.
+  // A compaction merges the stored updates into one, and deletes the old ones. Read the results of compactions
+  // (generation 1 and higher) again: of two concurrent compactions, the later one's result may sort first, so that the
+  // read above has missed it. A `KvorumProvider` does not need this, because its watch reports that result.
   await stored.readFrom(startOf(1), entries, signal);
   const failure = applyAll(doc, entries.updates);
   if (failure !== undefined) onError(failure);

@@ -8,11 +8,11 @@ import { isTidying, type Change } from "./tidying.js";
 import { batchOf, heldBackIn } from "./updates.js";
 
 export interface Pending extends Change {
-  /** The change's sequence number in this outbox, from 1. */
+  /** The change's sequence number among the changes that this provider has queued for saving, from 1. */
   readonly number: number;
 }
 
-/** Changes that are stored as one update. */
+/** Changes of the Y.Doc that are combined, and written to the cluster as one Yjs update. */
 export interface Batch extends Writing {
   readonly changes: readonly Pending[];
   /**
@@ -27,7 +27,11 @@ export class Outbox {
    * The changes whose write has not been acknowledged, oldest first. That includes the ones that are being sent now.
    */
   unsent: Pending[] = [];
-  /** The batches that the cluster has acknowledged, but that neither the watch nor a read has returned yet. */
+  /**
+   * The batches of changes that the cluster has acknowledged, but that neither the document's watch nor a read has
+   * returned yet. They do not count as saved before that, because a delete may have removed earlier updates that they
+   * depend on.
+   */
   written: Batch[] = [];
   lastNumber = 0;
   /**
@@ -37,13 +41,13 @@ export class Outbox {
   dueNumber = Infinity;
   /**
    * True until the provider has loaded the stored document for the first time. Updates are not collected before that,
-   * since the load finds out what the cluster lacks. Otherwise y-indexeddb, which applies its whole local copy of the
-   * document, would cause all of that copy to be sent.
+   * since the load finds out what the cluster lacks. Otherwise y-indexeddb, a library that keeps a copy of the document
+   * in the browser and applies all of it at the start, would cause all of that copy to be sent.
    */
   isWaiting = true;
   /**
    * True while the provider applies stored updates. What Yjs or an observer changes in reaction to them does not count
-   * as an edit by the user.
+   * as an edit by the user. The difference matters because only an edit stores a deleted document again.
    */
   isApplying = false;
   #sending: Batch | undefined;
@@ -53,8 +57,8 @@ export class Outbox {
    */
   #rushedNumber = 0;
   /**
-   * Whether the current transaction is an edit by the user. It is set in `afterTransaction`, for the `update` event
-   * that follows.
+   * Whether the current Yjs transaction is an edit by the user, and not a change that Yjs or the text editor has made
+   * automatically. It is set in `afterTransaction`, for the `update` event that follows.
    */
   #isEdit = true;
   #heldBack: Uint8Array[];
@@ -113,8 +117,8 @@ export class Outbox {
   }
 
   /**
-   * Abandons the batch whose write has failed. The next `send` builds a new one, from the same changes and all later
-   * ones.
+   * Stops retrying the combined update whose write has failed. The next `send` builds a new one, from the same changes
+   * and all later ones.
    */
   giveUpBatch(): void {
     this.#sending = undefined;

@@ -1,6 +1,6 @@
 /**
- * Shares Yjs's awareness state, such as users' names and cursors. Each provider keeps overwriting one item of its own,
- * which expires if its page is gone.
+ * Shares Yjs's awareness state, such as users' names and cursors. Each provider (one for each open document) keeps
+ * overwriting one item of its own, which expires if its page is gone.
  */
 import type { Collection } from "@kvorum/client";
 import { randomUUID } from "#platform";
@@ -42,7 +42,10 @@ export class Presence {
     await this.items.put(this.#sort, [state], { ttl: TTL_SECONDS, signal });
   }
 
-  /** Deletes this provider's awareness item. It never rejects, because the item expires anyway. */
+  /**
+   * Deletes this provider's stored awareness state, such as its user's cursor, so that others stop showing it. It never
+   * rejects, because the item expires anyway.
+   */
   async withdraw(): Promise<void> {
     if (!this.#mayBeStored) return;
     this.#mayBeStored = false;

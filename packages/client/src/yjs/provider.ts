@@ -34,7 +34,7 @@ type ChoreName = "follow" | "publish" | "compact";
 /**
  * The timing of each background job, in milliseconds: the least and the most delay before it runs, and the longest
  * pause after a failure. `follow` watches the document, `publish` writes the user's cursor, and `compact` merges the
- * stored updates.
+ * stored updates into one. Each pause after a failure is shortened at random, by up to half.
  */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
@@ -56,7 +56,10 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   readonly doc: Y.Doc;
-  /** The names and cursors of all users who have the document open. Pass it to the editor's binding. */
+  /**
+   * The names and cursors of all users who have the document open. Pass it to the library that binds your text editor
+   * to Yjs.
+   */
   readonly awareness: Awareness;
   readonly #ownsAwareness: boolean;
   readonly #isReadOnly: boolean;
@@ -64,11 +67,14 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #presence: Presence;
   readonly #saver: Saver;
   readonly #chores: Record<ChoreName, Chore>;
-  /** Aborted when the provider stops. That ends all its work except saving the remaining changes. */
+  /**
+   * Aborted when the provider stops, after `destroy` or because its client is closed. That ends all its work except
+   * saving the remaining changes.
+   */
   readonly #stopped = new AbortController();
   /**
    * Aborted when the provider ends all its work, including saving. If `destroy` is called during an outage, that
-   * happens only once the remaining changes are saved, or the client is closed.
+   * happens only once the remaining changes are saved, saving fails permanently, or the client is closed.
    */
   readonly #ended = new AbortController();
   readonly #events = new Events();
@@ -84,8 +90,8 @@ export class KvorumProvider implements AsyncDisposable {
   #destroyed: Promise<void> | undefined;
 
   /**
-   * Starts to load the document. If the bucket is empty and not ordered, the provider makes it ordered, provided that
-   * the token may configure it.
+   * Starts to load the document. If the bucket is empty and not ordered, the provider makes it ordered (so that it
+   * supports range queries), provided that the token may configure it.
    */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     checkDoc(doc);
@@ -105,7 +111,8 @@ export class KvorumProvider implements AsyncDisposable {
       signal: this.#ended.signal,
       onChange: () => this.#onSaverChange(),
       onWritten: () => {
-        // Compact only after a successful write, so that a user who may only read never tries to.
+        // Merge the stored updates into one (compact them) only after a successful write, so that a user who may only
+        // read never tries to.
         this.#chores.compact.ask();
         this.#chores.publish.permitted();
       },
@@ -127,8 +134,8 @@ export class KvorumProvider implements AsyncDisposable {
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
-    // `kv` may be a program's own wrapper, which lacks the internal `noteOpen`. The program must then destroy the
-    // provider before it closes the client.
+    // `kv` may be a program's own wrapper, which lacks the internal `noteOpen`, by which a closing client lets its
+    // providers save first. The program must then destroy the provider before it closes the client.
     this.#leaveClient = (kv as Partial<Kvorum<boolean>>).noteOpen?.({
       isUnsaved: () => this.#saver.isOwing,
       saveNow: () => this.#saver.saveAtOnce(),
@@ -203,9 +210,9 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all changes that the document has now are stored. It keeps waiting during an outage, and after
-   * `disconnect` until you call `connect`. It rejects with any error that is not temporary, and the provider still
-   * keeps the changes.
+   * Resolves when all changes that the document has now are stored. It keeps waiting during an outage, and for changes
+   * made after `disconnect` until you call `connect`. It rejects with any error that is not temporary, and the provider
+   * still keeps the changes.
    */
   flush(): Promise<void> {
     if (this.#destroyed !== undefined) return this.#destroyed;
@@ -216,7 +223,7 @@ export class KvorumProvider implements AsyncDisposable {
   /**
    * Saves the remaining changes, removes the user's cursor, and stops the provider. During an outage it does not wait,
    * but rejects when an attempt to save fails. The provider then still saves the changes when the outage ends, unless
-   * the client is closed first.
+   * the client is closed first, or an error occurs that is not temporary.
    */
   destroy(): Promise<void> {
     if (this.#destroyed === undefined) {
@@ -243,8 +250,8 @@ export class KvorumProvider implements AsyncDisposable {
     try {
       this.#hurryFirstLoad();
       await this.#saver.finish(false);
-      // Run a pending compaction now. Otherwise a document that only short-lived scripts change would never be
-      // compacted.
+      // If a compaction (a merge of the stored updates into one) is scheduled, run it now. Otherwise a document that
+      // only short-lived scripts change would never be compacted.
       await compact.hurry();
     } catch (error) {
       isOutage = isTemporary(error);
@@ -280,9 +287,9 @@ export class KvorumProvider implements AsyncDisposable {
     const { signal } = connection;
     this.#setStatus("connecting");
     try {
-      // Only the first load may configure the bucket, so that an open page does not bring back a bucket that was
-      // deleted. And only the first load rejects a bucket with a default TTL. One that was set later is harmless,
-      // because the provider's puts override it.
+      // Only the first load may make the bucket ordered, which also creates it, so that an open page does not bring
+      // back a bucket that was deleted. And only the first load rejects a bucket with a default TTL. A TTL that was set
+      // later is harmless, because the provider's puts override it.
       await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
     } catch (error) {
@@ -294,8 +301,8 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Throws when the cluster becomes unreachable. `watch` retries silently during an outage, but a live query reports
-   * it. This one uses a prefix that no item has, so it transfers no values.
+   * Throws when the cluster becomes unreachable. `watch` retries silently during an outage, but a live query (`live`)
+   * reports the outage. This query uses a sort key prefix that no item has, so it transfers no values.
    */
   async #noticeOutage(signal: AbortSignal): Promise<void> {
     for await (const { error } of this.#stored.items.live(() => true, { prefix: "-/", signal })) if (error) throw error;
@@ -310,7 +317,8 @@ export class KvorumProvider implements AsyncDisposable {
         const { sort = "" } = event;
         this.#receive(sort, event.deleted ? undefined : { sort, value: event.value, context: event.context });
       }
-      // Only the last event of each response from the watch has a new cursor, so this runs once for each response.
+      // Let the saver check what the watch's events mean for its writes. Only the last event of each response from the
+      // watch has a new cursor (its position in the watch), so this runs once for each response.
       if (event.cursor !== cursor) this.#saver.review();
       cursor = event.cursor;
     }
@@ -370,8 +378,8 @@ export class KvorumProvider implements AsyncDisposable {
 
   async #compact(): Promise<void> {
     if (this.#saver.entries?.needCompaction !== true) return;
-    // After a compaction, check again whether one is needed, because concurrent compactions each leave a full copy of
-    // the document.
+    // After merging the stored updates into one (a compaction), check again whether that is needed, because concurrent
+    // compactions each leave a full copy of the document.
     if (await this.#stored.compact(this.doc.gc, this.#stopped.signal)) this.#chores.compact.ask();
   }
 
@@ -409,7 +417,10 @@ export class KvorumProvider implements AsyncDisposable {
     void this.#presence.withdraw();
   };
 
-  /** Stops everything except the saver, which may still have changes to store. */
+  /**
+   * Stops watching the document, publishing the user's cursor and merging stored updates, and rejects the waiting calls
+   * with `reason`. Only saving goes on, since there may still be changes to store.
+   */
   #stop(reason: Error): void {
     if (this.#stopped.signal.aborted) return;
     this.#stopped.abort(reason);
@@ -423,8 +434,8 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Stops everything, including the saver, after `destroy` or when the client is closed. No timer is left, so the
-   * process can exit.
+   * Stops everything, including the saving of remaining changes, after `destroy` or when the client is closed. No timer
+   * is left, so the process can exit.
    */
   #end(reason: Error): void {
     this.#ended.abort(reason);

@@ -19,7 +19,8 @@ import { Waiters } from "./waiters.js";
 
 /**
  * For how many milliseconds the cluster must lack content of the document that it once had, before that is reported as
- * an error. The deletes of a compaction can arrive shortly before the update that replaces them.
+ * an error. A short lack is normal: when a client merges the stored updates into one, its deletes of the old ones can
+ * arrive shortly before the update that replaces them.
  */
 const LOSS_REPORTED_AFTER_MS = 2_000;
 /**
@@ -50,7 +51,10 @@ export class Saver {
    * first time. Otherwise the saver must do that itself, to learn which changes the cluster lacks.
    */
   isFollowed = false;
-  /** The stored updates, as far as the watch has reported them. Undefined while there is no watch. */
+  /**
+   * The document's stored Yjs updates, as read when the watch began, and kept up to date by its events. Undefined while
+   * there is no watch.
+   */
   entries: Entries | undefined;
   readonly #sending: Chore;
   readonly #confirming: Chore;
@@ -65,8 +69,9 @@ export class Saver {
    */
   #mustCompare = false;
   /**
-   * The sequence number of the last automatic change (tidying.ts) that the cluster has rejected because the user may
-   * not write. Automatic changes up to this number no longer count as unsaved.
+   * The sequence number of the last automatic change that the cluster has rejected because the user may not write. An
+   * automatic change is one that Yjs or the text editor makes by itself, even for a user who only reads. Automatic
+   * changes up to this number no longer count as unsaved.
    */
   #refusedNumber = 0;
   #hasWarned = false;
@@ -89,8 +94,8 @@ export class Saver {
   }
 
   /**
-   * Whether changes would be lost if the saver ended now. Until the first load, any content of the document counts,
-   * because the cluster may lack it.
+   * Whether changes would be lost if saving ended now. It is always false for a read-only provider. Until the first
+   * load, any content of the document counts, because the cluster may lack it.
    */
   get isOwing(): boolean {
     const { doc, isReadOnly } = this.plan;
@@ -101,7 +106,7 @@ export class Saver {
   /**
    * Saves at once, and resolves when the changes so far are stored. Unlike `flush`, it ignores content that the cluster
    * has lost after storing it, and the changes of a read-only provider. With `isPatient`, it keeps waiting during an
-   * outage.
+   * outage. Without `isPatient`, it rejects at the first failure.
    */
   async finish(isPatient: boolean): Promise<void> {
     const { outbox } = this;
@@ -150,8 +155,8 @@ export class Saver {
    */
   pause(): void {
     const { outbox } = this;
-    // Before the first load, the document's content has not been queued as numbered changes, so no limit can be set
-    // yet. `read` calls this method again after that load.
+    // Before the first load, the document's content has not been queued as numbered changes, so the number of the last
+    // change to send (`dueNumber`) cannot be set yet. `read` calls this method again after that load.
     if (!(outbox.isWaiting && this.isOwing)) outbox.dueNumber = Math.min(outbox.dueNumber, outbox.lastNumber);
     this.isFollowed = false;
     this.saveNow();
@@ -164,8 +169,8 @@ export class Saver {
 
   /**
    * Reads the stored updates, and compares them with the document. The first read queues whatever the cluster lacks,
-   * and later ones confirm writes or detect lost content. `use` gets the updates and the users' cursors before
-   * `isSaved` changes.
+   * and later ones confirm writes or detect lost content. `use` gets the updates and the users' cursors before waiting
+   * calls and listeners learn the result.
    */
   async read(signal: AbortSignal, use?: (entries: Entries, present: Item[]) => void): Promise<void> {
     const { outbox } = this;
@@ -185,7 +190,7 @@ export class Saver {
     if (isFirst) outbox.add(missing);
     // While a watch is running, its events decide whether the cluster has lost content, because they are more current
     // than this read. The exception is content that is missing while the user has an edit that is not yet known to be
-    // stored.
+    // stored. Such an edit must then store the whole document again.
     else if (this.entries === undefined || (missing.length > 0 && this.#hasEdit)) this.#setLoss(missing.length > 0);
     if (isFirst && !this.isFollowed) this.pause();
     use?.(entries, present);
@@ -204,13 +209,14 @@ export class Saver {
 
   /**
    * Processes an item that the watch has reported, with `item` undefined for a delete. Returns the item's update, or
-   * undefined while pieces of that are missing.
+   * undefined for a delete, for an invalid item, and while pieces of a split update are missing.
    */
   noteItem(sort: string, item: Item | undefined): Uint8Array | undefined {
     const isOwn = this.outbox.batches.some(({ unseen }) => unseen.delete(sort));
     if (item === undefined) {
-      // The delete may have removed content if no compaction has replaced the item. That is also assumed for an item
-      // that this saver has just written, because the watch may skip its put, and report only its delete.
+      // The delete may have removed content if no merged update (the result of a compaction) is known to include the
+      // item. That is also assumed for an item that this saver has just written, because the watch may skip its put,
+      // and report only its delete.
       const mayBeLoss = this.entries?.delete(sort) === "unreplaced" || isOwn;
       this.#mustCompare ||= mayBeLoss && this.#loss === undefined;
       return undefined;
@@ -223,7 +229,8 @@ export class Saver {
   /**
    * Call it after each response of the watch. If the watch has reported deletes that may have removed content, this
    * checks whether they have. It also counts each written batch of changes as stored once the watch has reported its
-   * items. That is safe because the watch has then reported all earlier deletes too.
+   * items. The watch has then reported all earlier deletes too, so it is known whether the updates that the batch
+   * depends on are still there.
    */
   review(): void {
     const { outbox, entries } = this;
@@ -240,7 +247,10 @@ export class Saver {
     this.#advance(seen);
   }
 
-  /** Call it when the bucket no longer exists, which means that the document's content is lost. */
+  /**
+   * Call it when the bucket can no longer hold Yjs documents, as after it was deleted. If the document has been loaded
+   * and is not empty, its content then counts as lost from the cluster.
+   */
   noteNoBucket(): void {
     if (this.outbox.isWaiting || this.plan.doc.store.clients.size === 0) return;
     this.#setLoss(true);
@@ -252,9 +262,9 @@ export class Saver {
   }
 
   /**
-   * Whether there are changes to send now. There are none after a delete or a restore has removed content from the
-   * cluster, so that a change which Yjs or the editor makes automatically (tidying.ts) does not write to a deleted
-   * document.
+   * Whether there are changes to send now. There are none for a read-only provider, or before the first load. Nor are
+   * there any after a delete or a restore has removed content from the cluster, until the user edits again, so that a
+   * change which Yjs or the editor makes automatically (tidying.ts) does not write to a deleted document.
    */
   get #hasDue(): boolean {
     const { isWaiting, unsent, dueNumber } = this.outbox;
@@ -277,8 +287,9 @@ export class Saver {
   }
 
   /**
-   * Whether all changes up to the sequence number `lastNumber` are stored, as the watch or a read has shown. Automatic
-   * changes (see tidying.ts) that cannot be saved are ignored, because each reader makes them again for itself.
+   * Whether all changes up to the sequence number `lastNumber` are stored, as the watch or a read has shown. Changes
+   * that Yjs or the text editor has made by itself are ignored if they cannot be saved, because each reader makes them
+   * again for itself.
    */
   #hasStored(lastNumber: number): boolean {
     const excusedNumber = this.plan.isReadOnly || this.#loss !== undefined ? Infinity : this.#refusedNumber;
@@ -291,7 +302,8 @@ export class Saver {
 
   /**
    * Call it after any change of state. It schedules the next write, and notifies the provider and waiting calls.
-   * `confirmed` are the batches that the watch or a read has just returned.
+   * `confirmed` are the written batches of changes that the watch or a read has just returned, and that count as stored
+   * from now on.
    */
   #advance(confirmed: readonly Batch[] = []): void {
     const { outbox, plan } = this;

@@ -1,6 +1,6 @@
 /**
- * Describes an update by the ranges that it inserts and deletes. Comparing these is much cheaper than building a
- * document from the updates.
+ * Describes a Yjs update by the ranges of Yjs clock values (which number each client's insertions) that it inserts and
+ * deletes. Comparing these is much cheaper than building a document from the updates.
  */
 import * as Y from "yjs";
 

@@ -1,4 +1,7 @@
-/** Reads, writes and compacts the collection that holds one Yjs document (design/decisions/0095-yjs.md). */
+/**
+ * Reads and writes the updates of one Yjs document, and merges them into one from time to time (*compaction*). They are
+ * the items of a collection: values under one key, each with its own sort key (design/decisions/0095-yjs.md).
+ */
 // The client is imported by its package name, so that errors are instances of the classes that the program itself
 // imports.
 import { KvorumError, ValidationError, type Collection, type Kvorum, type PutOptions } from "@kvorum/client";
@@ -10,23 +13,24 @@ import { applyAll, covers, isYjsTooOld, missingIn } from "./updates.js";
 
 /**
  * The size in bytes above which a Yjs update is split into several items. It is well below the default limit of a
- * value, so that one piece of an update does not occupy a slow connection for long.
+ * value, so that one piece of an update does not occupy a slow connection for long. Smaller pieces are used after a put
+ * was rejected as too large.
  */
 const PIECE_BYTES_MAX = 256 * 1024;
 const PIECE_BYTES_MIN = 256;
 /**
- * How many deletes of items run concurrently, as after a compaction. They are few enough that the writes of the user's
- * keystrokes do not queue behind them.
+ * How many deletes of a Yjs document's items run concurrently, as when old updates are removed after they were merged
+ * into one. They are few enough that the writes of the user's keystrokes do not queue behind them.
  */
 const DELETES_AT_ONCE = 32;
 
-/** The puts of one update. */
+/** The puts that store one Yjs update. There are several if the update is split into pieces. */
 export interface Writing {
   /** Stores the update. After a failure, the next call continues with the piece that failed. */
   readonly write: () => Promise<void>;
   /**
-   * The sort keys of this update's puts that have started, and that the document's watch has not reported yet. The
-   * saver removes each when the watch reports it.
+   * The sort keys of this update's puts that have started, and that the document's watch has not reported yet. `Saver`
+   * removes each when the watch reports it, and counts the written update as stored once none is left.
    */
   readonly unseen: Set<string>;
 }
@@ -65,7 +69,8 @@ export class StoredDoc {
 
   /**
    * Throws unless the bucket can hold Yjs documents: it must be eventually consistent and ordered, and have no TTL.
-   * With `mayCreate`, an empty bucket is made ordered, as by the option `ordered`. With `mayExpire`, a TTL is allowed.
+   * With `mayCreate`, an empty bucket that is not ordered (does not support range queries) is made ordered. With
+   * `mayExpire`, a TTL is allowed.
    */
   async check(use: { mayCreate: boolean; mayExpire: boolean; signal: AbortSignal | undefined }): Promise<void> {
     const { kv, bucket } = this;
@@ -94,10 +99,11 @@ export class StoredDoc {
   };
 
   /**
-   * Reads all stored updates. A range query is not a snapshot, so a compaction may delete items before the query
-   * reaches them. But the compaction's result sorts after the items that it replaces, so the query still finds that
-   * result. The replicas may have served the last page before the result was written, so the end of the range is read
-   * again until no result of a newer compaction appears.
+   * Reads all stored updates. A range query is not a snapshot, so a concurrent compaction, which merges the updates
+   * into one and deletes the old ones, may delete items before the query reaches them. But the compaction's result
+   * sorts after the items that it replaces, so the query still finds that result. The replicas may have served the last
+   * page before the result was written, so the end of the range is read again until no result of a newer compaction
+   * appears.
    */
   async read(signal: AbortSignal | undefined, onPresence?: (item: Item) => void): Promise<Entries> {
     const entries = new Entries(this.invalid);
@@ -121,7 +127,8 @@ export class StoredDoc {
         const [sort, value] = put;
         unseen.add(sort);
         try {
-          // Set `ttl: 0`, because the bucket may have been given a TTL since it was checked.
+          // Set `ttl: 0`, so that the item never expires. The bucket may have been given a default TTL since it was
+          // checked.
           await this.items.put(sort, [value], { ...options, ttl: 0 });
           puts.shift();
         } catch (error) {
@@ -137,8 +144,9 @@ export class StoredDoc {
   }
 
   /**
-   * Replaces the stored updates with a single one, and returns whether it did. The new update is built only from the
-   * items that were read. Only those are deleted, and only after it is stored. So any number of clients may compact
+   * Replaces the stored updates with a single one, and returns whether it did. It does not if they are still few and
+   * small, or if a concurrent delete or restore has removed some of their content. The new update is built only from
+   * the items that were read. Only those are deleted, and only after it is stored. So any number of clients may compact
    * concurrently, or stop at any point (I1306). `gc` says whether deleted content is dropped.
    */
   async compact(gc: boolean, signal: AbortSignal): Promise<boolean> {
@@ -165,8 +173,8 @@ export class StoredDoc {
   }
 
   /**
-   * Deletes every item of the collection, and the result of any compaction that runs meanwhile. Changes that a user
-   * writes later stay.
+   * Deletes every item of the collection, and any merged update that another client builds from those items meanwhile
+   * (a compaction). Changes that a user writes later stay.
    */
   async deleteAll(signal: AbortSignal | undefined): Promise<void> {
     const all = await this.items.range({ signal }).toArray();
@@ -186,9 +194,10 @@ export class StoredDoc {
   }
 
   /**
-   * Deletes a compaction's own result, whose sort keys are `result`, if it would bring back content that a delete or a
-   * restore has removed since the compaction's `read`. Returns whether it did. Deleting the result is always safe,
-   * because the compaction has not yet deleted the updates that it replaces.
+   * A compaction merges the stored updates that it has `read` into one, whose content is `doc` and whose sort keys are
+   * `result`. This deletes that result again if it would bring back content that a delete or a restore has removed
+   * since the read. Returns whether it did. Deleting the result is always safe, because the compaction has not yet
+   * deleted the updates that it replaces.
    */
   async #withdrawIfOutdated(result: Set<string>, read: Entries, doc: Y.Doc, signal: AbortSignal): Promise<boolean> {
     const { all } = await this.read(signal);
@@ -203,8 +212,9 @@ export class StoredDoc {
   }
 
   /**
-   * Deletes the items of these updates. The summary of a split update (its item 0) goes last, because a later
-   * compaction needs it to remove the remaining pieces if this is interrupted.
+   * Deletes the items of these updates. The summary of a split update (its item 0, which lists what the update
+   * contains) goes last. If this is interrupted, the next client that merges the stored updates needs the summary to
+   * see that the remaining pieces may be removed.
    */
   async #deleteEntries(entries: readonly Entry[], signal: AbortSignal): Promise<void> {
     await this.#delete(

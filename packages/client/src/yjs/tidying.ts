@@ -12,9 +12,9 @@ export interface Change {
 }
 
 /**
- * Whether a transaction has only changes that editors make automatically. Those are adding empty paragraphs, as Tiptap
- * does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call it in
- * `afterTransaction`, because Yjs drops the deleted content after that.
+ * Whether a transaction has only changes that editors make automatically. Those are adding empty paragraphs, as the
+ * rich-text editor Tiptap does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call
+ * it in `afterTransaction`, because Yjs drops the deleted content after that.
  *
  * `isCopy` says that the transaction applies changes that were made earlier or elsewhere, such as a local copy of the
  * document. Removed formatting marks then count as automatic too. Yjs removes redundant marks by itself. The provider
@@ -43,8 +43,8 @@ export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean 
 }
 
 /**
- * Whether an item is, or belongs to, the map of properties with which Lexical begins each text node. The characters are
- * not in that map, so deleting it loses no text.
+ * Whether a Yjs item is, or belongs to, the map of properties with which the rich-text editor Lexical begins each text
+ * node. The characters are not in that map, so deleting it loses no text.
  */
 function isTextMarker(item: Y.Item): boolean {
   const map = item.parentSub === null ? item : parentOf(item);
@@ -52,8 +52,9 @@ function isTextMarker(item: Y.Item): boolean {
 }
 
 /**
- * The type of the editor's node that an item holds. ProseMirror stores it as the element's name, and Lexical as the
- * property `__type`. That is read from Yjs's internals, because its getters hide a deleted property.
+ * The type of the rich-text node that a Yjs item holds, such as "paragraph". The editor ProseMirror stores it as the
+ * element's name, and Lexical as the property `__type`. That is read from Yjs's internals, because its getters hide a
+ * deleted property.
  */
 function kindOf(item: Y.Item): unknown {
   const type = typeOf(item);

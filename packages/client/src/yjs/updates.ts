@@ -94,7 +94,10 @@ export function heldBackIn({ store }: Y.Doc): Uint8Array[] {
   );
 }
 
-/** Encodes which insertions and deletions an update has, without their content. */
+/**
+ * Encodes which insertions and deletions an update has, without their content. This summary is stored next to an update
+ * that is split into pieces, so that what the update contains is known even if pieces are missing.
+ */
 export function summaryOf(update: Uint8Array): Uint8Array {
   return Y.encodeSnapshot(Y.createSnapshot(Y.decodeUpdate(update).ds, Y.parseUpdateMeta(update).to));
 }

@@ -25,8 +25,8 @@ export class Copies {
   readonly #stopRewriting: () => void;
   #writing: Promise<void> | undefined;
   /**
-   * The offline store's keys of the copies that cannot be decoded. They are removed before the collection is marked as
-   * completely copied, unless they have been overwritten by then.
+   * The offline store's keys of the copies that cannot be decoded. They are removed before the entry is written which
+   * says that the store has a copy of every item of the collection, unless they have been overwritten by then.
    */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
@@ -47,16 +47,17 @@ export class Copies {
   }
 
   /**
-   * Call it when no editor shows these documents any more. Pending and later writes still happen, but if the offline
-   * store is cleared, the copies are not written again.
+   * Call it when no editor shows these documents any more. Pending and later writes of their cached copies still
+   * happen. But if the browser clears the offline store, this object no longer restores the copies from memory.
    */
   close(): void {
     this.#stopRewriting();
   }
 
   /**
-   * Loads the copy of one item, or without `sort` those of all items. It never rejects. `isComplete` says that a list
-   * editor has copied the whole collection, so that a document without a copy did not exist at that time.
+   * Loads the offline store's cached copy of the item with the sort key `sort`, or without `sort` those of all items.
+   * It never rejects. `isComplete` says that a list editor has copied the whole collection, so that a document without
+   * a copy did not exist at that time.
    */
   async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
     const { device, bucket, key } = this;
@@ -94,7 +95,7 @@ export class Copies {
     this.#start();
   }
 
-  /** Resolves when all writes so far have succeeded or failed. */
+  /** Resolves when all writes of cached copies to the offline store so far have succeeded or failed. */
   async settled(): Promise<void> {
     await this.#writing;
   }
@@ -164,8 +165,8 @@ export class Copies {
   }
 
   /**
-   * Writes the entry which says that the whole collection is copied. Damaged copies that were not overwritten are
-   * removed first.
+   * Writes the entry which says that the offline store has a cached copy of every item of the collection. Copies that
+   * could not be decoded, and that were not overwritten since, are removed first.
    */
   async #writeMark(): Promise<void> {
     const { device } = this;

@@ -14,14 +14,18 @@ import { ENTRIES, type Entry, type OfflineStore, type OwnStore } from "../../bas
 import { UserStores } from "./user-stores.js";
 import { SharedStore, type Listener, type StoreEvent } from "./shared-store.js";
 
-/** The least time, in milliseconds, from a failed call on the offline store to its retry. */
+/**
+ * The least time, in milliseconds, before failed calls on the offline store are retried. It is counted from the first
+ * failure since the last retry, and all calls that have failed by then are retried together.
+ */
 const RETRY_MS = 5_000;
 const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
 
 export class Device {
   readonly records: Records;
   /**
-   * Counts the calls of `erase`. An editor that was opened in an earlier generation writes nothing more to the store.
+   * Counts the calls of `erase`, which removes the user's data from the offline store, as at sign-out. An editor notes
+   * this number when it is opened, and writes nothing more to that store once the number has changed.
    */
   generation = 0;
   /**
@@ -55,7 +59,7 @@ export class Device {
   #storedOwner: Owner | undefined;
   #storingOwner: Promise<void> | undefined;
   #trust: Promise<string> | undefined;
-  /** For each state that was loaded from the store, the ID of the cluster that it was originally read from. */
+  /** For each state that was loaded from the offline store, the ID of the cluster that it was originally read from. */
   readonly #clusters = new WeakMap<ReadResult, string | undefined>();
   readonly #running = new Set<Promise<unknown>>();
   readonly #waiting: (() => void)[] = [];
@@ -86,8 +90,8 @@ export class Device {
   async open(): Promise<void> {
     try {
       const bytes = await this.get(OWNER_KEY);
-      // Keep `owner` if it is already known from the cluster, whose response may have come while the read above was
-      // waiting for the client's first token.
+      // `owner` is the cluster and the user that the offline data belongs to. Keep it if it is already known from the
+      // cluster, whose response may have come while the read above was waiting for the client's first token.
       if (bytes !== undefined && this.owner.cluster === undefined)
         this.owner = this.#storedOwner = this.records.owner(bytes);
     } catch {
@@ -114,8 +118,8 @@ export class Device {
   }
 
   /**
-   * Call it when the cluster has responded. The client then knows the cluster's ID and its own user, and updates
-   * `owner`.
+   * Call it when the cluster has responded. The client then knows the cluster's ID and its own user, and notes them as
+   * those that the offline store's data belongs to (`owner`).
    */
   noteReached(): void {
     const { cluster, user = null } = this.transport;
@@ -123,8 +127,8 @@ export class Device {
   }
 
   /**
-   * Notes that `read` was loaded from the store, and originally came from `cluster`, which may not be the one that this
-   * client reaches.
+   * Notes that the document's state `read` was loaded from the offline store, and originally came from `cluster`, which
+   * may not be the one that this client reaches.
    */
   restored(read: ReadResult, cluster: string | undefined): ReadResult {
     this.#clusters.set(read, cluster);
@@ -167,20 +171,27 @@ export class Device {
     await this.#call((store) => store.delete(key));
   }
 
-  /** False in a page without Web Locks, where every call on the store fails. */
+  /**
+   * False in a page without the browser's Web Locks API, such as one that was not loaded over HTTPS. Every call on the
+   * offline store fails there, because two tabs could otherwise send the same change.
+   */
   get isUsable(): boolean {
     return this.#shared.locks !== undefined;
   }
 
-  /** @throws KvorumError in a page without Web Locks. */
+  /**
+   * The locks that let only one tab at a time send an entry of unsent changes.
+   * @throws KvorumError in a page without the browser's Web Locks API.
+   */
   get locks(): Locks {
     return this.#shared.locks ?? refuse(new Error(NO_LOCKS));
   }
 
   /**
    * Returns the offline store's *trust key*, and creates one if there is none. That is the key of a marker entry, which
-   * each entry of unsent changes names. After a failed write the marker is deleted, which works even in a full store.
-   * The entries that name it then count as possibly out of date (keeper.ts).
+   * each entry of unsent changes names. If rewriting such an entry fails, the marker is deleted, which works even in a
+   * full store. The entries that name it then count as possibly out of date, so that after a reload their changes are
+   * not sent again without a check (keeper.ts).
    */
   trust(): Promise<string> {
     const found = async (): Promise<string> => {
@@ -200,7 +211,7 @@ export class Device {
     this.#trust = undefined;
   }
 
-  /** Registers a function to call later, after a call on the store has failed. {@link retry} calls it. */
+  /** Registers a function to call later, after a call on the offline store has failed. {@link retry} calls it. */
   retryLater(retry: () => void): void {
     if (this.#retries.size === 0) this.#failedMs = now();
     this.#retries.add(retry);
@@ -218,7 +229,7 @@ export class Device {
     for (const retry of retries) retry();
   }
 
-  /** Registers work in progress, so that {@link settled} waits for it before the store is erased or closed. */
+  /** Registers work in progress, so that {@link settled} waits for it before the offline store is erased or closed. */
   track<T>(work: Promise<T>): Promise<T> {
     const ended: Promise<unknown> = work.then(
       () => this.#running.delete(ended),
@@ -236,7 +247,7 @@ export class Device {
   async erase(): Promise<void> {
     const atMs = Date.now();
     this.generation++;
-    // A page without Web Locks cannot use the store, so it has nothing to erase.
+    // A page without the browser's Web Locks API cannot use the offline store, so it has nothing to erase.
     if (!this.isUsable) return;
     await this.#shared.tell({ kind: "erasing", part: await this.#part(), atMs }, this.#hear);
     await this.settled();

@@ -1,4 +1,7 @@
-/** Declares `fileStore` without the types of Node.js, because a project for browsers does not have those. */
+/**
+ * Declares `fileStore`, an offline store in files, without the types of Node.js, because a project for browsers does
+ * not have those.
+ */
 import { storeInDirectory } from "#platform";
 import type { OfflineStore } from "../../base/offline-store.js";
 

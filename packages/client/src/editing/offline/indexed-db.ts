@@ -15,7 +15,10 @@ type Transaction<M extends Mode> = IDBPTransaction<Schema, ["kvorum"], M>;
 declare const IDBKeyRange: { bound(lower: string, upper: string): never };
 
 const RECORDS = "kvorum";
-/** The timeout for opening the database, because some browsers never respond. The editors then continue in memory. */
+/**
+ * The timeout in milliseconds for opening the IndexedDB database, because some browsers never respond. The editors then
+ * report the error and keep working, with their unsaved changes only in memory.
+ */
 const OPEN_MS = 10_000;
 /**
  * How long to wait, in milliseconds, before the database is opened again after the browser has closed it to clear its
@@ -37,7 +40,10 @@ export function indexedDbStore(name: string): OwnStore {
     await database?.then((each) => each.close()).catch(() => {});
   };
 
-  /** Called when the browser has evicted the database, or another tab is deleting it. */
+  /**
+   * Called when the browser has evicted the database, or another tab is deleting it. It closes the connection, delays
+   * the next opening, and tells the clients that their data is gone.
+   */
   const lost = (): void => {
     void close();
     clearing = new Promise((resolve) => wakeAfter(CLEARING_MS, resolve));

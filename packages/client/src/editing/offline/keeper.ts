@@ -32,8 +32,8 @@ export interface KeptEditor {
   /** Returns the editor's unsaved changes, or undefined if it has none. */
   readonly snapshot: () => Snapshot | undefined;
   /**
-   * Ends the editor, so that another can take over. The returned function takes the new editor's `flush`, and settles
-   * the calls that were waiting for the old editor with its result.
+   * Ends the editor, so that another can take over. The returned function takes the promise of the new editor's
+   * `flush`, and settles the calls that were waiting for the old editor with its result.
    */
   readonly stop: () => Adopted["onFlush"];
   readonly discard: () => void;
@@ -74,7 +74,10 @@ export class Keeper implements RecordEditor {
     this.#generation = local.device.generation;
   }
 
-  /** False once the store has been erased. This keeper then writes nothing more. */
+  /**
+   * False once the user's data has been erased from the offline store, as at sign-out. The editor's unsaved changes are
+   * then no longer written there.
+   */
   get isActive(): boolean {
     return this.local.device.mayWrite(this.#generation);
   }
@@ -165,8 +168,8 @@ export class Keeper implements RecordEditor {
     const onFlush = this.editor.stop();
     await this.keep();
     const snapshot = this.editor.snapshot();
-    // If everything is saved, no editor takes over. This keeper then stays responsible for removing its entry from the
-    // offline store.
+    // If everything is saved, no editor takes over. This object then stays responsible for removing the editor's entry
+    // of unsent changes from the offline store.
     this.#isHandedOver = snapshot !== undefined;
     const record = await snapshot?.record.catch(() => undefined);
     const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;

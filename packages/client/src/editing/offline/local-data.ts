@@ -28,9 +28,9 @@ export interface Offline {
    */
   discard(entry: Pick<PendingChange, "bucket" | "key"> & { readonly sort?: string | undefined }): Promise<void>;
   /**
-   * Removes this user's data from the device, **including all unsent changes**. Open editors continue in memory, and
-   * store nothing more on the device. Nor do the user's other tabs, until they are loaded again. Call it when the user
-   * signs out, after checking with `unsaved()` what would be lost.
+   * Removes this user's data from the device, **including all unsent changes**. Open editors keep working with their
+   * changes in memory, and store nothing more on the device. Nor do the user's other tabs, until they are loaded again.
+   * Call it when the user signs out, after checking with `unsaved()` what would be lost.
    */
   erase(): Promise<void>;
 }
@@ -53,8 +53,8 @@ export class LocalData {
   }
 
   /**
-   * Opens the store, which the client's editors use from now on. With `tokens`, they see only the data of the user whom
-   * the client's token names.
+   * Opens the offline store, which the client's editors use from now on. With `tokens`, they see only the data of the
+   * user whom the client's token names.
    * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB.
    */
   static async open(option: string | OfflineStore, transport: Transport, tokens?: Tokens): Promise<LocalData> {
@@ -84,7 +84,8 @@ export class LocalData {
 
   /**
    * Call it when a watch starts, or restarts after an error. The cluster counts as unreachable until
-   * {@link noteReached}.
+   * {@link noteReached}. Meanwhile this client normally leaves the unsent changes of a tab that closes in the offline
+   * store, since it could not send them.
    */
   noteWaiting(): void {
     this.outbox.isCutOff = true;
@@ -101,7 +102,7 @@ export class LocalData {
     await this.outbox.clear();
   }
 
-  /** Finishes the work on the store, and releases its locks. Call it after the client's transport is closed. */
+  /** Finishes the work on the offline store, and releases its locks. Call it after the client's transport is closed. */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
   }

@@ -34,7 +34,7 @@ export function webLocks(): Locks | undefined {
   };
 }
 
-/** Locks in memory, for the clients of one process that share a store. */
+/** Locks in memory, for the clients of one process that share an offline store. */
 export class ProcessLocks implements Locks {
   /** For each lock that is held, the promise of its release. */
   readonly #held = new Map<string, Promise<void>>();

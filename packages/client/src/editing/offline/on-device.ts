@@ -35,14 +35,16 @@ export class OnDevice<T> implements EditorDevice {
   readonly #keeper: Keeper;
   /**
    * The document's cached copy, and its entries of unsent changes that cannot be read. Both are undefined for an item
-   * of a list editor, which manages them for all its items, and for a background editor.
+   * of a list editor (the editor of a whole collection), which manages them for all its items. They are also undefined
+   * for an editor that shows nothing, and only sends changes that were left in the offline store.
    */
   readonly #copies: Copies | undefined;
   readonly #unreadable: UnreadableRecords | undefined;
 
   /**
-   * `attached` is set for the editor of a list's item and for a background editor, which do not search the offline
-   * store themselves. Its `record`, if set, is the entry of unsent changes that the editor continues from.
+   * `attached` is set for two kinds of editor that do not search the offline store themselves: that of one item in a
+   * collection's editor, and one that shows nothing and only sends changes that were left in that store. Its `record`,
+   * if set, is the entry of unsent changes that the editor continues from.
    */
   constructor(
     private readonly local: LocalData,

@@ -21,8 +21,8 @@ export interface Owned {
   readonly release: Release;
   /**
    * The key of the marker that the stored entry names (its trust key, see keeper.ts). The entry counts as up to date
-   * only while the store has that marker. Empty if the entry may be out of date, and undefined until the entry is first
-   * written.
+   * only while the offline store has that marker, which is deleted if a later write of the entry fails. Empty if the
+   * entry may be out of date, and undefined until the entry is first written.
    */
   trust: string | undefined;
   /** Set while no editor has taken over the entry. It is the entry's contents, or the error of reading them. */
@@ -58,21 +58,27 @@ export interface RecordEditor {
 
 /**
  * How long, in milliseconds, an opening editor waits for another tab to release the lock on its document's unsent
- * changes. After a reload, the new page may start before the old page's locks are released.
+ * changes. After a reload, the new page may start before the old page's locks are released. If the lock is still held
+ * after this time, the editor opens without those changes.
  */
 const GRACE_MS = 200;
-/** How long, in milliseconds, `discard` waits for another tab to drop its unsent changes and release their lock. */
+/**
+ * How long, in milliseconds, `discard` waits for another tab to drop its unsent changes and release their lock. If the
+ * changes are still there after that, `discard` fails.
+ */
 const DISCARD_MS = 5_000;
 /**
  * The least time between two routine searches of the offline store for unsent changes that closed tabs have left, in
- * milliseconds. A client searches only while it can reach the cluster.
+ * milliseconds. Each response to an editor's watch starts such a search if this time has passed. The end of an outage,
+ * or the first opening of a bucket, starts one at once.
  */
 const SEARCH_MS = 5_000;
 
 export class Outbox {
   /**
    * Whether the cluster counts as unreachable: an editor's watch is waiting for its first response, at its start or
-   * after an error. This client could not send the unsent changes of closed tabs then.
+   * after an error. This client could not send the unsent changes of a tab that closes meanwhile, so it does not take
+   * them over when that tab releases their lock, unless an editor is opening or changes are being discarded.
    */
   isCutOff = false;
   readonly #owned = new Map<string, Owned>();
@@ -87,13 +93,14 @@ export class Outbox {
    */
   readonly #expected = new Set<Promise<void>>();
   /**
-   * For each bucket that the program has opened: the prefix of the offline store's keys for its unsent changes, and a
-   * function that starts a background editor to send one such entry.
+   * For each bucket of documents that the program has opened: the prefix of the offline store's keys for its unsent
+   * changes, and a function that sends one such entry, through an editor that shows nothing and ends once the changes
+   * are saved.
    */
   readonly #deliverers = new Map<string, { readonly prefix: string; readonly deliver: (owned: Owned) => void }>();
   /**
-   * Resolves when the last queued task has ended. Searches for unsent changes, `take` and `discard` are chained to it,
-   * so that they run one at a time.
+   * Resolves when the last queued task has ended. The tasks that look for unsent changes in the offline store
+   * (`search`, `take` and `discard`) are chained to it, so that they run one at a time.
    */
   #turn: Promise<unknown> = Promise.resolve();
   #takers = 0;
@@ -139,8 +146,9 @@ export class Outbox {
 
   /**
    * Finds the entries of unsent changes for an editor that is opening, and passes them to `use`. `names` are the
-   * bucket, the key and, for a single document, its sort key. Entries that an open editor has are left out. Any entry
-   * for which `use` starts no editor is sent in the background.
+   * bucket, the key and, for a single document, its sort key. Entries that an open editor has, or that another tab
+   * keeps locked, are left out. An editor of this client that is closed but still sending hands its entry over. Any
+   * entry for which `use` starts no editor is sent in the background.
    * @throws KvorumError if the store fails.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
@@ -176,9 +184,11 @@ export class Outbox {
   }
 
   /**
-   * Takes over the entries of unsent changes whose keys begin with `prefix`, and then runs `work`. It waits at most
-   * `waitMs` for those that other tabs have locked. No entry goes to a background editor meanwhile, so that `work` can
-   * have it.
+   * Takes the locks of the offline store's entries of unsent changes whose keys begin with `prefix`, and then runs
+   * `work`. It waits at most `waitMs` for entries that other tabs have locked, and then runs `work` without them.
+   * Normally, an entry that this client has locked and that no editor uses is at once sent to the cluster in the
+   * background. That is put off until `work` has ended, so that `work` can give the entry to an opening editor, or
+   * discard it.
    */
   async #withRecords(prefix: string, waitMs: number, work: () => Promise<void>): Promise<void> {
     this.#takers++;
@@ -201,8 +211,9 @@ export class Outbox {
   }
 
   /**
-   * Makes `take` wait for `write`, which may create an editor's entry of unsent changes in the offline store. Otherwise
-   * an editor that opens just after another was closed would miss that one's changes.
+   * Makes the search for an opening editor's unsent changes (`take`) wait for `write`, which may create an editor's
+   * entry of unsent changes in the offline store. Otherwise an editor that opens just after another was closed would
+   * miss that one's changes.
    */
   expect(write: Promise<void>): void {
     this.#expected.add(write);
@@ -210,8 +221,8 @@ export class Outbox {
   }
 
   /**
-   * Chooses and locks a new key for the unsent changes of `editor`, without writing to the store yet. `names` are the
-   * document's bucket, key and sort key.
+   * Chooses and locks a new key in the offline store for the unsent changes of `editor`, without writing anything yet.
+   * `names` are the document's bucket, key and sort key.
    */
   async create(names: readonly string[], editor: RecordEditor): Promise<Owned> {
     const key = keyOf("unsent", ...names) + randomUUID();
@@ -236,8 +247,9 @@ export class Outbox {
   }
 
   /**
-   * Releases this client's locks on all unsent changes. Editors that are closed and only still sending end, and open
-   * ones continue in memory.
+   * Releases this client's locks on all entries of unsent changes, because the client is closing or the user's data is
+   * being erased. An editor that the program has closed, and that was only still sending its changes, is ended. An open
+   * editor keeps running, with its changes in memory.
    */
   async clear(): Promise<void> {
     const all = [...this.#owned.values()];

@@ -7,12 +7,18 @@ import { documentOf, keyOf, UNSENT_KEYS, UnreadableRecord, unreadableError } fro
 
 /** A document with changes that the cluster does not have. */
 export interface PendingChange {
-  /** The document's bucket and key. Both are empty if the stored changes cannot be read. */
+  /**
+   * The document's bucket and key. Both are empty if the stored changes cannot be read. For changes that release 0.6
+   * has stored, `bucket` is also empty until the program has opened that bucket.
+   */
   readonly bucket: string;
   readonly key: string;
   /** The sort key, if the document is an item of a collection. */
   readonly sort: string | undefined;
-  /** The document with the user's changes, as it would be stored. Undefined if the user has deleted it. */
+  /**
+   * The document with the user's changes, as it would be stored. Undefined if the user has deleted it, or if the
+   * changes cannot be read.
+   */
   readonly value: unknown;
   /** Why the changes are not saved, if an attempt has failed. */
   readonly error: (Error & { readonly code?: KvorumError["code"] }) | undefined;

@@ -30,8 +30,8 @@ export const UNSENT_KEYS = "kvorum/unsent/";
 export const DATA_KEYS = [UNSENT_KEYS, "kvorum/list/", "kvorum/copy/", TRUST_KEYS, OWNER_KEY];
 
 /**
- * Builds a key of the store from `names`: a bucket, a key and a sort key. With fewer names, the result is the prefix of
- * all such keys. The names are hashed, so that the key is short and valid in any store, also as a file name.
+ * Builds a key of the offline store from `names`: a bucket, a key and a sort key. With fewer names, the result is the
+ * prefix of all such keys. The names are hashed, so that the key is short and valid in any store, also as a file name.
  */
 export function keyOf(kind: "copy" | "list" | "unsent", ...names: readonly string[]): string {
   return `${ALL_KEYS}${kind}/${names.map((name) => `${hex(sha256(utf8(name), NAME_BYTES))}/`).join("")}`;
@@ -45,15 +45,18 @@ export function documentOf(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
 
-/** The three names that identify a document in the store. A key without a sort key gets the empty sort key. */
+/**
+ * The three names that identify a document in the offline store: its bucket, key and sort key. A key without a sort key
+ * gets the empty sort key.
+ */
 export function namesOf(bucket: string, named: Key): [bucket: string, key: string, sort: string] {
   const { key, sort = "" } = itemKeyOf(named);
   return [bucket, key, sort];
 }
 
 /**
- * The cluster and the user that a store's data belongs to. `user` is null for a client without a grant. Both are absent
- * until a client has reached the cluster.
+ * The cluster and the user that an offline store's data belongs to. `user` is null for a client without a grant. Both
+ * are absent until a client has reached the cluster.
  */
 export interface Owner {
   readonly cluster?: string | undefined;
@@ -68,8 +71,8 @@ export interface Copy {
 }
 
 /**
- * An editor's unsent changes, as one entry of the offline store. If the user has deleted the document, it has neither
- * `edited` nor `input`.
+ * An editor's unsent changes, as one entry of the offline store. If the user has deleted the document, the entry has no
+ * value: neither `edited` (a valid value) nor `input` (one that the schema rejects).
  */
 export interface Unsent extends Owner, KeptValue {
   /** Undefined in an entry that release 0.6 has written, which did not store the bucket's name. */
@@ -79,8 +82,9 @@ export interface Unsent extends Owner, KeptValue {
   /** Why the last attempt to save was refused, if it was. */
   readonly refusal?: { readonly code: KvorumError["code"]; readonly message: string } | undefined;
   /**
-   * A save that may have been sent, and has had no response. `sentAtMs` is the time (`Date.now()`) from which its age
-   * is counted. `isAll` says that it includes all changes of this entry.
+   * A save that may have been sent, and has had no response. `sentAtMs` is the time (`Date.now()`) of its first
+   * attempt, or of the last check that a retry is safe. It tells whether the cluster still remembers the idempotency
+   * key. `isAll` says that it includes all changes of this entry.
    */
   readonly pending?:
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
@@ -89,7 +93,8 @@ export interface Unsent extends Owner, KeptValue {
   readonly isDeleting: boolean;
   /**
    * The key of a marker in the offline store (the trust key), which is deleted if a later write of these changes fails.
-   * While the marker exists, this entry is up to date: no save was sent that it does not mention (keeper.ts).
+   * While the marker exists, this entry is up to date: no save was sent that it does not mention (keeper.ts). The key
+   * is empty if the entry's changes were restored from a possibly outdated entry, and have not been checked since.
    */
   readonly trust: string;
 }
@@ -126,8 +131,8 @@ export class Records {
   }
 
   /**
-   * Decodes the entry that names the store's cluster and user. Like `copy` and `unsent`, it throws an
-   * {@link UnreadableRecord} for damaged bytes.
+   * Decodes the entry that says which cluster and user the offline store's data belongs to. Like `copy` and `unsent`,
+   * it throws an {@link UnreadableRecord} for damaged bytes.
    */
   owner(bytes: Uint8Array): Owner {
     return this.#decoded(bytes, (owner: Owner) => owner);
@@ -214,7 +219,8 @@ export class Records {
   }
 
   #decoded<Stored, R>(given: Uint8Array, read: (stored: Stored, blobs: readonly Uint8Array[]) => R): R {
-    // Copy the bytes, because a store may reuse its buffer, or return a Node.js `Buffer`, whose `slice` does not copy.
+    // Copy the bytes, because an offline store may reuse its buffer, or return a Node.js `Buffer`, whose `slice` does
+    // not copy.
     const bytes = new Uint8Array(given);
     const check = bytes.length > HEAD_BYTES ? new DataView(bytes.buffer).getBigUint64(1) : undefined;
     if (check !== this.primitives.hash64(bytes.subarray(HEAD_BYTES))) throw new UnreadableRecord("is damaged");

@@ -25,12 +25,12 @@ export type StoreEvent =
 export type Listener = (event: StoreEvent) => Promise<void>;
 
 /**
- * The most concurrent calls on a store that the program passes in, since a file store opens a file for each call.
- * IndexedDB has no limit, because it is fastest if it gets all calls at once.
+ * The most concurrent calls on an offline store that the program passes in, since a file store opens a file for each
+ * call. IndexedDB has no limit, because it is fastest if it gets all calls at once.
  */
 const CALLS_MAX = 32;
 
-/** The clients of one process share a store if they have the same value for the option `offline`. */
+/** The clients of one process share an offline store if they have the same value for the option `offline`. */
 const byName = new Map<string, SharedStore>();
 const byStore = new WeakMap<OfflineStore, SharedStore>();
 

@@ -1,7 +1,7 @@
 /**
  * Separates the data in an offline store by user, so that one user is never shown another user's documents (I1772). The
- * keys of each user that a grant names get their own prefix. The keys without such a prefix belong to the user that the
- * entry `kvorum/owner` names, or to clients without a grant.
+ * keys without a prefix belong to the user that the entry `kvorum/owner` names, which may be a client without a grant.
+ * The keys of every other user get a prefix of their own.
  */
 import { hex, sha256, utf8 } from "#platform";
 import { PATIENCE_MS, type Tokens } from "../../connection/tokens.js";
@@ -16,7 +16,7 @@ const USERS_KEYS = "kvorum-users/";
  */
 const LAST_USER_KEY = `${USERS_KEYS}last`;
 
-/** The store that a client uses while no user is signed in. It is always empty, and drops all writes. */
+/** The offline store that a client uses while no user is signed in. It is always empty, and drops all writes. */
 const EMPTY: OwnStore = {
   get: async () => undefined,
   put: async () => {},
@@ -44,7 +44,10 @@ export class UserStores {
     private readonly closed: AbortSignal,
   ) {}
 
-  /** The part of the store that belongs to the client's user. */
+  /**
+   * The part of the offline store that belongs to the client's user. It is chosen once, which may have to wait for the
+   * client's first token. Before that, a client whose user is signed out gets a store that is always empty.
+   */
   async own(): Promise<OwnStore> {
     const { tokens } = this;
     if (tokens.current === undefined) await (this.#asked ??= this.#ask());
@@ -57,14 +60,18 @@ export class UserStores {
   }
 
   /**
-   * Writes the entry that names this client's user as the store's last user. Call it after the store has been cleared.
+   * Writes the entry that names this client's user as the offline store's last user, whose data a client opens if it
+   * gets no token, as when it starts offline. Call it after the store has been cleared.
    */
   async remember(): Promise<void> {
     const user = this.tokens.lastUser ?? this.tokens.user;
     if (user !== undefined) await this.store.put(LAST_USER_KEY, this.records.ofOwner({ user }));
   }
 
-  /** Removes the entry that names the store's last user, if it names this client's user. */
+  /**
+   * Removes the entry that names the offline store's last user, if it names this client's user. A client that starts
+   * without a token then no longer opens that user's data.
+   */
   async forget(): Promise<void> {
     if ((await this.#ownerAt(LAST_USER_KEY))?.user === this.tokens.lastUser) await this.store.delete(LAST_USER_KEY);
   }
