@@ -13,6 +13,8 @@ export * from "./base/duration.js";
 export * from "./base/entity-tag.js";
 export * from "./base/failure.js";
 export * from "./base/kept-merges.js";
+export * from "./base/flood-limit.js";
+export * from "./base/flood-watch.js";
 export * from "./base/hlc.js";
 export * from "./base/key-id.js";
 export * from "./base/limits.js";

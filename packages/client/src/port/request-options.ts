@@ -7,6 +7,7 @@ import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kv
 import type * as buckets from "./user-options.js";
 import type { QuorumReport, ReadResult } from "../base/results/read-result.js";
 import type { DrawnKey } from "./drawn-key.js";
+import type { Bulk } from "../base/waits/call-window.js";
 
 export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   /**
@@ -51,6 +52,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
    * more time than `timeoutMs`, such as a transaction. `timeoutMs` then starts when the request leaves the queue.
    */
   readonly queueMs?: number | undefined;
+  /** The bulk call that this request belongs to. */
+  readonly bulk?: Bulk | undefined;
 }
 
 /** Options of reads. */

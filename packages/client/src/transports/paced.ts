@@ -9,6 +9,7 @@ import type { Key } from "../base/key.js";
 import { isPassing } from "../base/retryable.js";
 import type { ReadResult } from "../base/results/read-result.js";
 import type { GetOptions, PutGroup, PutOptions, WriteResult } from "../port/request-options.js";
+import type { Bulk } from "../base/waits/call-window.js";
 import { WriteWindow } from "../base/waits/write-window.js";
 import { TransportAround } from "../port/around.js";
 import type { Transport } from "../port/transport.js";
@@ -32,6 +33,7 @@ const READ_MARGIN = 2;
 
 export class PacedTransport extends TransportAround {
   readonly #window: WriteWindow;
+  readonly #bulk: Bulk = { hasBegun: false };
   /** The number of reads that have succeeded. */
   #reads = 0;
   #readBytes = 0;
@@ -49,7 +51,7 @@ export class PacedTransport extends TransportAround {
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     return this.#window.run(this.#expected, async () => {
       try {
-        const read = await this.inner.get(bucket, key, options);
+        const read = await this.inner.get(bucket, key, { ...options, bulk: this.#bulk });
         this.#reads++;
         this.#readBytes += read.body.length;
         return read;
@@ -63,7 +65,7 @@ export class PacedTransport extends TransportAround {
 
   override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
     return this.#window.write(value.length, () =>
-      this.inner.put(bucket, key, value, { ...options, group: this.group }),
+      this.inner.put(bucket, key, value, { ...options, group: this.group, bulk: this.#bulk }),
     );
   }
 

@@ -8,7 +8,7 @@ import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../connection/client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../base/errors.js";
 import type { Key } from "../base/key.js";
-import { isPassing } from "../base/retryable.js";
+import { isPassing, isTemporary } from "../base/retryable.js";
 import type {
   CallOptions,
   DeleteOptions,
@@ -193,9 +193,9 @@ export class RetryingTransport extends TransportAround {
     const window = options.isUrgent ? this.#urgentWindow : this.#window;
     const begunMs = now();
     const isDefault = givenMs === undefined || options.mayGrow === true;
-    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault, grownMs, window };
+    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault, grownMs, window, bulk: options.bulk };
     if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
-    return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep).then(() => {
+    return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep, call).then(() => {
       call.endMs = Math.min(begunMs + queueMs, now() + timeoutMs);
       return this.#runNow(options, call, run, call.endMs - now());
     });
@@ -203,6 +203,7 @@ export class RetryingTransport extends TransportAround {
 
   #runNow<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, leftMs: number): Promise<T> {
     const first: { -readonly [K in "timeoutMs" | "limitMs" | "isImpatient"]?: CallOptions[K] } = options;
+    if (options.bulk !== undefined) options.bulk.hasBegun = true;
     first.limitMs = limitMs(call, leftMs);
     first.timeoutMs = firstAttemptMs(options, attemptMs(call, Math.max(LEFT_MIN_MS, leftMs)));
     if (options.consistent === true) first.isImpatient = true;
@@ -211,7 +212,8 @@ export class RetryingTransport extends TransportAround {
         call.window.leave();
         return value;
       },
-      (error: unknown) => this.#runAgain(options, call, run, error).finally(() => call.window.leave()),
+      (error: unknown) =>
+        this.#runAgain(options, call, run, error).finally(() => call.window.leave(isTemporary(error))),
     );
   }
 
@@ -233,6 +235,10 @@ export class RetryingTransport extends TransportAround {
       // When the time is up, report a transaction conflict if any attempt had one. The last attempt has the least time,
       // so under contention it can time out at any step, and its error would wrongly blame the owners.
       if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
+      // During a flood, a retry would take the place of a fresh call. So only a call that has work to lose goes on: one
+      // with other requests, or a write that may have taken effect.
+      const hasWorkToLose = mayHaveArrived || options.isNextStep === true || options.bulk !== undefined;
+      if (!hasWorkToLose && call.window.isFlooded) throw said(error, false, call);
       if (options.trace !== undefined) options.trace.retries++;
       try {
         await pause(pauseMs, { signal: options.signal, closed: this.closed });

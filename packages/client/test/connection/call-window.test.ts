@@ -1,6 +1,6 @@
 /** A client with too many calls lets them wait as long as their time allows. */
 import { beforeEach, expect, test, vi } from "vitest";
-import { CallWindow } from "../../src/base/waits/call-window.js";
+import { CallWindow, type Bulk } from "../../src/base/waits/call-window.js";
 import { takeForReal } from "../fake-time.js";
 import { rejection } from "../rejection.js";
 
@@ -67,4 +67,80 @@ test("a call that is aborted while it waits, or before, leaves no trace", async 
   });
   window.leave();
   expect(window.tryEnter()).toBe(true);
+});
+
+/**
+ * A cluster that serves one request every 5 ms, and then needs `delayMs` more for each, as for a slow disk. Its `call`
+ * resolves with the milliseconds that a call took, or Infinity if the window refused it.
+ */
+function modelCluster() {
+  const window = new CallWindow(128);
+  const model = { freeAtMs: 0, delayMs: 0, sent: [] as number[], calls: 0, call, arrive };
+  async function call(bulk?: Bulk): Promise<number> {
+    const number = model.calls++;
+    const startMs = performance.now();
+    const patience = { timeoutMs: 5_000, bulk };
+    if (!window.tryEnter() && (await window.enter(5_000, ends, false, patience).catch(() => true))) return Infinity;
+    model.sent.push(number);
+    model.freeAtMs = Math.max(model.freeAtMs, performance.now()) + 5;
+    await new Promise((resolve) => setTimeout(resolve, model.freeAtMs + model.delayMs - performance.now()));
+    window.leave();
+    return performance.now() - startMs;
+  }
+  async function arrive(perSecond: number, seconds: number): Promise<Promise<number>[]> {
+    const calls = [];
+    for (let step = 0; step < 20 * seconds; step++) {
+      for (let n = 0; n < perSecond / 20; n++) calls.push(call());
+      await vi.advanceTimersByTimeAsync(50);
+    }
+    return calls;
+  }
+  return model;
+}
+
+async function countWithin(ms: number, calls: Promise<number>[]): Promise<number> {
+  await vi.runAllTimersAsync();
+  return (await Promise.all(calls)).filter((tookMs) => tookMs <= ms).length;
+}
+
+test("I2500, I2502: a flood leaves the capacity to fresh calls, in their order, and ends soon", async () => {
+  const cluster = modelCluster();
+  await cluster.arrive(400, 5);
+  const flood = await cluster.arrive(400, 3);
+  await cluster.arrive(40, 2);
+  const calm = await cluster.arrive(40, 1);
+  // A full window alone would take 640 ms.
+  expect(await countWithin(600, flood)).toBeGreaterThan(0.9 * 3 * 200);
+  expect(await countWithin(10, calm)).toBe(calm.length);
+  expect(cluster.sent).toEqual(cluster.sent.toSorted((a, b) => a - b));
+});
+
+test("a flood keeps enough requests in flight if each has to wait for a slow disk", async () => {
+  const cluster = modelCluster();
+  cluster.delayMs = 600;
+  await cluster.arrive(400, 7);
+  expect(await countWithin(1_000, await cluster.arrive(400, 4))).toBeGreaterThan(0.65 * 4 * 200);
+});
+
+test("a bulk call that has begun is not shed by a flood", async () => {
+  const cluster = modelCluster();
+  await cluster.arrive(400, 4);
+  const bulk = { hasBegun: true };
+  const calls = Array.from({ length: 100 }, () => cluster.call(bulk));
+  await cluster.arrive(400, 1);
+  expect(await countWithin(5_000, calls)).toBe(100);
+});
+
+test("I2501: a burst is not shed, though its queue stands for seconds and other calls arrive", async () => {
+  const cluster = modelCluster();
+  const burst = Array.from({ length: 600 }, async () => Math.max(await cluster.call(), await cluster.call()));
+  const calls = [...burst, ...(await cluster.arrive(20, 5))];
+  expect(await countWithin(5_000, calls)).toBe(calls.length);
+});
+
+test("I2501: the calls that queue up during an outage are not shed", async () => {
+  const cluster = modelCluster();
+  cluster.freeAtMs = performance.now() + 3_500;
+  const calls = await cluster.arrive(120, 7);
+  expect(await countWithin(5_000, calls)).toBe(calls.length);
 });

@@ -124,7 +124,7 @@ export const sharedLimits = {
   idleTimeoutMs: 5 * 60_000,
   /** How long a connection that is being closed gracefully waits for the other side to close too. */
   lingerMs: 1_000,
-  /** The longest time that a read or write waits in a busy node's admission queue before it is refused. */
+  /** The longest time that a request waits in a busy node's admission queue before it is refused. */
   requestWaitMs: 300,
   /** The default request timeout. */
   requestTimeoutMs: 5_000,
@@ -599,8 +599,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** The maximum number of client requests that a node processes at once. Further requests are rejected. */
     requestsInFlightMax: 4096,
     /**
-     * An overloaded node lowers its limit on concurrent client requests, but never below this number, which is what one
-     * client or import sends at once.
+     * An overloaded node lowers its limit on concurrent client requests, but only during a flood below this number, which
+     * is what one client or import sends at once.
      */
     requestsInFlightMin: 512,
     /** How long a client is told to wait after a write was refused for lack of memory. */

@@ -8,7 +8,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "node:timers";
-import { limits, type Failure } from "@kvorum/core";
+import { FloodWatch, limits, type Failure } from "@kvorum/core";
 
 /**
  * The accept backlog for `listen`, in place of Node's default of 511. A client that finds the backlog full retries only
@@ -42,10 +42,11 @@ export const WAITED_TOO_LONG = {
 
 /**
  * Whether a request has waited so long that it is refused. One that has used up half of its timeout would probably time
- * out after its work was done.
+ * out after its work was done. During a flood, a much shorter wait is too long (decision 115).
  */
 export function isTooLate(waitedMs: number, timeoutMs: number): boolean {
-  return waitedMs > BRIEF_MS && waitedMs > timeoutMs / 2;
+  if (waitedMs <= BRIEF_MS) return false;
+  return requestQueue.watch.sheds(performance.now(), waitedMs, timeoutMs) || waitedMs > timeoutMs / 2;
 }
 
 /** An entry of the queue: the request or requests that one connection has sent, and that have not begun yet. */
@@ -61,6 +62,7 @@ class RequestQueue {
   turn = 0;
   /** Counts the connections that were accepted, and the requests that have begun after waiting here. */
   taken = 0;
+  readonly watch = new FloodWatch();
   readonly #waiting = new Set<Waiter>();
   readonly #late = new Set<Waiter>();
   readonly #afterAccepting: (() => void)[] = [];
@@ -110,6 +112,7 @@ class RequestQueue {
   }
 
   add(waiter: Waiter): void {
+    if (!this.#waiting.has(waiter)) this.watch.arrived(performance.now(), this.#waiting.size === 0);
     this.#waiting.add(waiter);
     this.#busySinceMs ??= performance.now();
     this.#awaitEnd();
@@ -117,7 +120,9 @@ class RequestQueue {
 
   /** Takes a request out of the queue. Returns whether it was still waiting. */
   remove(waiter: Waiter): boolean {
-    return this.#waiting.delete(waiter) || this.#late.delete(waiter);
+    if (!this.#waiting.delete(waiter)) return this.#late.delete(waiter);
+    this.watch.served();
+    return true;
   }
 
   /**
@@ -157,6 +162,7 @@ class RequestQueue {
       else {
         this.#places--;
         this.taken++;
+        this.watch.served();
         waiter.proceed();
       }
     }

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { nodeText, systemClock } from "@kvorum/client/internal";
 import { allMessages, encodeFrame, FrameParser, Writer, type Envelope, type Message } from "@kvorum/core";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { BEGUN_IN_A_TURN } from "../../src/base/request-queue.js";
+import { BEGUN_IN_A_TURN, isTooLate, requestQueue } from "../../src/base/request-queue.js";
 import { serveRest } from "../api/rest/harness.js";
 import { CLUSTER, memberHello } from "../network/tcp/contract.js";
 import { TcpWorld } from "../network/tcp/tcp-world.js";
@@ -196,6 +196,27 @@ describe.each([
     for (const socket of storm(FEW, 5_000)) socket.end();
     await until(() => begun.length === FEW);
   });
+});
+
+test("I2500: during a flood, the requests that begin are fresh", async () => {
+  const waits: number[] = [];
+  let ended = 0;
+  // Each turn takes 100 ms, and brings twice as many requests as may begin.
+  for (let step = 0; step < 60; step++) {
+    const sinceMs = nowMs;
+    const isLate = (): boolean => isTooLate(nowMs - sinceMs, 5_000);
+    const proceed = (): void => {
+      ended++;
+      if (step >= 40 && !isLate()) waits.push(nowMs - sinceMs);
+    };
+    for (let n = 0; n < 2 * BEGUN_IN_A_TURN; n++) requestQueue.add({ isLate, proceed });
+    nowMs += 100;
+    await new Promise(setImmediate);
+  }
+  await until(() => ended === 60 * 2 * BEGUN_IN_A_TURN);
+  expect(waits.filter((waitedMs) => waitedMs <= 200).length).toBeGreaterThanOrEqual(19 * BEGUN_IN_A_TURN);
+  // All tests of this process share the queue, so leave it with a flood that has long ended by their clocks.
+  requestQueue.watch.confirm(-Infinity);
 });
 
 test("stops reading a member's requests while many connections wait to be accepted, and reads them all afterwards", async () => {

@@ -4,7 +4,11 @@
  *
  * A *next step* is a request that continues a call which has already begun, such as the write of an update. Next steps
  * go ahead of new calls, so a call is queued only once, and what it has read stays fresh.
+ *
+ * While new calls keep arriving faster than the cluster responds, the oldest of them are shed, and fewer requests are
+ * in flight (decision 115). A next step is never shed, because that would waste the work of the steps before it.
  */
+import { FloodLimit, FloodWatch } from "@kvorum/core/client";
 import { OverloadedError } from "../errors.js";
 import { onEnd, type CallEnds } from "./aborts.js";
 import { now, timeOutAfter } from "./time.js";
@@ -17,8 +21,8 @@ import { now, timeOutAfter } from "./time.js";
 const RESERVE = 1 / 8;
 /**
  * A request in the client's queue counts as late once only this fraction of its timeout is left, and at most
- * `LATE_MAX_MS`. Under sustained overload, late requests are rejected instead of sent, because they would time out
- * anyway.
+ * `LATE_MAX_MS`. If much newer requests wait behind it, it is then rejected instead of sent, because it would time out
+ * anyway. That matters until a flood is recognized.
  */
 const LATE_SHARE = 1 / 5;
 const LATE_MAX_MS = 1_000;
@@ -28,31 +32,62 @@ const LATE_MAX_MS = 1_000;
  * that grows with its length.
  */
 interface Waiting {
-  /**
-   * Called when a slot is free for this request. It is undefined once the request has stopped waiting, as after a
-   * timeout.
-   */
-  admit?: (() => void) | undefined;
+  /** Undefined once the request has stopped waiting, as after a timeout. */
+  request?: Queued | undefined;
   next?: Waiting;
 }
 
+/** What decides whether a queued call is shed during a flood. */
+export interface Patience {
+  /** The call may wait for a small share of this. */
+  readonly timeoutMs: number;
+  readonly bulk?: Bulk | undefined;
+}
+
+/**
+ * Shared by the requests of one bulk call, such as `getMany`. Once one of them was sent, the others are not shed.
+ * Otherwise nearly every bulk call would lose some of its keys.
+ */
+export interface Bulk {
+  hasBegun: boolean;
+}
+
+interface Queued {
+  readonly sinceMs: number;
+  readonly endMs: number;
+  readonly patience: Patience;
+  readonly lateMs: number;
+  admit(): void;
+  refuse(): void;
+}
+
 class Queue {
-  /** The entry just before the first waiting request. It is a placeholder, or the entry that was admitted last. */
+  /** The entry just before the first waiting request. It is a placeholder, or the entry that has left last. */
   head: Waiting = {};
   tail = this.head;
   /** The deadline of the request that was queued last, in milliseconds on the clock of `now()`. */
   endMs = 0;
 
-  constructor(readonly runningMax: number) {}
+  /** The oldest request that still waits. */
+  get first(): Queued | undefined {
+    while (this.head.next !== undefined && this.head.next.request === undefined) this.head = this.head.next;
+    return this.head.next?.request;
+  }
 }
 
 export class CallWindow {
   #running = 0;
-  /** The queue of requests that continue a call, which is served first, and the queue of new calls. */
-  readonly #queues: readonly [Queue, Queue];
+  readonly #nextSteps = new Queue();
+  readonly #newCalls = new Queue();
+  readonly #watch = new FloodWatch();
+  readonly #flood: FloodLimit;
 
   constructor(readonly callsMax: number) {
-    this.#queues = [new Queue(callsMax * (1 + RESERVE)), new Queue(callsMax)];
+    this.#flood = new FloodLimit(callsMax, this.#watch);
+  }
+
+  get isFlooded(): boolean {
+    return this.#watch.isFlooded(now());
   }
 
   /**
@@ -60,52 +95,83 @@ export class CallWindow {
    * when the request has ended. `isNextStep` says that the request continues a call, and so may use the reserved slots.
    */
   tryEnter(isNextStep?: boolean): boolean {
-    if (this.#running >= this.#queues[isNextStep ? 0 : 1].runningMax) return false;
+    if (!this.#hasRoom(isNextStep)) return false;
     this.#running++;
     return true;
   }
 
   /**
-   * Queues a request for which {@link tryEnter} has failed, and resolves when it has a slot.
+   * Queues a request for which {@link tryEnter} has failed, and resolves when it has a slot. It waits for at most
+   * `queueMs`.
    * @throws OverloadedError if it gets no slot in time.
    */
-  enter(timeoutMs: number, ends: CallEnds, isNextStep?: boolean): Promise<void> {
-    const queue = this.#queues[isNextStep ? 0 : 1];
-    const endMs = (queue.endMs = now() + timeoutMs);
-    const lateMs = Math.min(LATE_MAX_MS, timeoutMs * LATE_SHARE);
+  enter(
+    queueMs: number,
+    ends: CallEnds,
+    isNextStep?: boolean,
+    patience: Patience = { timeoutMs: queueMs },
+  ): Promise<void> {
+    const queue = isNextStep ? this.#nextSteps : this.#newCalls;
+    const sinceMs = now();
+    const endMs = (queue.endMs = sinceMs + queueMs);
+    const lateMs = Math.min(LATE_MAX_MS, queueMs * LATE_SHARE);
+    if (!isNextStep) this.#watch.arrived(sinceMs, queue.first === undefined);
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
-        waiting.admit = undefined;
+        waiting.request = undefined;
         cancel();
         forget();
         settle();
       };
-      const refuse = (): void =>
-        end(() =>
-          reject(new OverloadedError(`${this.callsMax} calls of this client are waiting for responses`, lateMs)),
-        );
-      const waiting: Waiting = {
-        admit: () => {
-          // Reject a request whose time is nearly up, if much newer ones are queued behind it. Otherwise, while calls
-          // arrive faster than responses, each would be sent just before its deadline, and none would succeed.
-          if (!isNextStep && now() > endMs - lateMs && queue.endMs > endMs + lateMs) return refuse();
-          this.#running++;
-          end(resolve);
-        },
+      const admit = (): void => {
+        this.#running++;
+        end(resolve);
       };
+      const refuse = (): void => end(() => reject(this.#overloaded(lateMs)));
+      const waiting: Waiting = { request: { sinceMs, endMs, patience, lateMs, admit, refuse } };
       let forget = (): void => {};
-      const cancel = timeOutAfter(timeoutMs, refuse);
+      const cancel = timeOutAfter(queueMs, refuse);
       queue.tail = queue.tail.next = waiting;
       forget = onEnd(ends, (reason) => end(() => reject(reason)));
     });
   }
 
-  leave(): void {
+  /** `hasFailed` says that the request has ended with a temporary error, such as a timeout. */
+  leave(hasFailed = false): void {
     this.#running--;
-    for (const queue of this.#queues)
-      while (queue.head.next !== undefined && this.#running < queue.runningMax) {
-        queue.head = queue.head.next;
-        queue.head.admit?.();
+    const newCalls = this.#newCalls;
+    if (!this.#flood.isActive && newCalls.first === undefined) return this.#admitNextSteps();
+    const nowMs = now();
+    const watch = this.#watch;
+    if (hasFailed) watch.failed();
+    this.#flood.ended(nowMs, this.#running, hasFailed);
+    this.#admitNextSteps();
+    for (let call = newCalls.first; call !== undefined; call = newCalls.first) {
+      const { sinceMs, endMs, patience, lateMs } = call;
+      const timeoutMs = patience.bulk?.hasBegun === true ? Infinity : patience.timeoutMs;
+      if (watch.sheds(nowMs, nowMs - sinceMs, timeoutMs)) call.refuse();
+      else if (!this.#hasRoom(false)) return;
+      else if (nowMs > endMs - lateMs && newCalls.endMs > endMs + lateMs) call.refuse();
+      else {
+        watch.served();
+        call.admit();
       }
+    }
+  }
+
+  #admitNextSteps(): void {
+    for (let step = this.#nextSteps.first; step !== undefined && this.#hasRoom(true); step = this.#nextSteps.first)
+      step.admit();
+  }
+
+  #hasRoom(isNextStep: boolean | undefined): boolean {
+    return this.#running < (isNextStep ? this.callsMax * (1 + RESERVE) : this.#flood.limit);
+  }
+
+  #overloaded(retryAfterMs: number): OverloadedError {
+    const why = this.isFlooded
+      ? "this client makes calls faster than the cluster responds, so it has not sent this one; slow down"
+      : `${this.callsMax} calls of this client are waiting for responses`;
+    return new OverloadedError(why, retryAfterMs);
   }
 }

@@ -1,14 +1,17 @@
 /**
- * Limits how many client requests a node works on at once (admission control, Dynamo §6.5). Reads and writes of a key
- * that exceed the limit wait briefly in a queue. That is faster for them than a refusal, because a refused client backs
- * off for longer than the wait would take. Other kinds of request that exceed the limit are refused at once.
+ * Limits how many client requests a node works on at once (admission control, Dynamo §6.5). Requests that exceed the
+ * limit wait briefly in a queue. That is faster for them than a refusal, because a refused client backs off for longer
+ * than the wait would take.
  *
  * The limit rises while the node has spare CPU time, and falls while it is overloaded. Otherwise requests would delay
  * each other until their clients give up, and the work for them would be wasted. A node notices overload by its own
- * timers, which then fire late.
+ * timers, which then fire late. The limit stays high enough for one client's burst, unless the node is flooded: its
+ * timers are late, and its unfinished requests time out or keep growing in number (decision 115).
  */
 import { assert } from "../../base/assert.js";
-import { fail } from "../../base/failure.js";
+import { fail, type Outcome } from "../../base/failure.js";
+import { FloodLimit } from "../../base/flood-limit.js";
+import { FloodWatch } from "../../base/flood-watch.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
@@ -28,8 +31,13 @@ const LATE_CHECKS = 3;
  */
 const RISE = 16;
 const FALL = 0.7;
+/**
+ * Unfinished requests are a sign of a flood only for this long after a late timer. A node with spare CPU time may have
+ * many that wait for members which are down, and they must not crowd out the others.
+ */
+const BUSY_MS = 500;
 
-/** A client's read or write that waits to start, because the node is at its limit on concurrent requests. */
+/** A client's request that waits to start, because the node is at its limit on concurrent requests. */
 interface Waiting {
   readonly sinceMs: number;
   readonly begin: () => void;
@@ -42,13 +50,17 @@ export class InFlight {
   /** Whether a request has exceeded the limit on concurrent requests since that limit was last adjusted. */
   #isShort = false;
   /**
-   * The reads and writes that wait because the node is at its limit on concurrent requests, in the order of their
+   * The requests that wait because the node is at its limit on concurrent requests, in the order of their
    * arrival.
    */
   readonly #waiting = new Set<Waiting>();
   #isAdmitting = false;
   #lateChecks = 0;
   #isChecking = false;
+  #lateAtMs = -Infinity;
+  readonly #watch = new FloodWatch();
+  /** The least that the limit may fall to. */
+  readonly #floor: FloodLimit;
 
   /**
    * `max` is the upper bound for the requests that are running or waiting, taken together. `onIdle` is called when the
@@ -60,6 +72,7 @@ export class InFlight {
     private readonly onIdle?: () => void,
   ) {
     this.#limit = Math.min(limits.requestsInFlightMin, max);
+    this.#floor = new FloodLimit(this.#limit, this.#watch);
   }
 
   /** How many requests may be in flight now. */
@@ -88,6 +101,7 @@ export class InFlight {
       assert(!isAnswered, "a request is answered once");
       isAnswered = true;
       this.#count--;
+      if (this.#isWatching) this.#ended(outcome);
       if (this.#count === 0) this.onIdle?.();
       reply(outcome);
       if (this.#waiting.size > 0) this.#admit();
@@ -99,6 +113,7 @@ export class InFlight {
    * function that sends its response. If the wait takes too long, or the queue is full, the response is "overloaded".
    */
   enterInTurn<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
+    if (this.#isWatching) this.#watch.arrived(this.clock.monotonicMs(), false);
     const isFree = this.#count < this.#limit && this.#waiting.size === 0;
     if (isFree || this.#count + this.#waiting.size >= this.max) return this.#begin(reply, begin);
     this.#isShort = true;
@@ -107,6 +122,21 @@ export class InFlight {
       begin: () => this.#begin(reply, begin),
       refuse: () => this.#refuse(reply),
     });
+  }
+
+  /** Whether the node is busy or flooded. Otherwise its requests need not read the clock for {@link FloodWatch}. */
+  get #isWatching(): boolean {
+    return this.#lateAtMs > -Infinity || this.#floor.isActive;
+  }
+
+  #ended(outcome: Outcome<unknown>): void {
+    const nowMs = this.clock.monotonicMs();
+    const hasTimedOut = !outcome.ok && outcome.failure.code === "quorum-not-met";
+    if (!hasTimedOut) this.#watch.served();
+    // The node has so much to do that it works in vain, which would not let a burst complete either.
+    else if (this.#lateChecks >= LATE_CHECKS) this.#watch.confirm(nowMs);
+    this.#floor.ended(nowMs, this.#count, hasTimedOut);
+    this.#limit = Math.max(this.#limit, this.#floor.limit);
   }
 
   #begin<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
@@ -141,6 +171,8 @@ export class InFlight {
   }
 
   #refuse<T>(reply: Reply<T>): void {
+    const nowMs = this.clock.monotonicMs();
+    if (this.#watch.isFlooded(nowMs)) this.#watch.confirm(nowMs);
     const detail = `this node works on ${this.#count} requests already; try again shortly, or ask another node`;
     reply(fail("overloaded", detail, "none", { retryAfterMs: RETRY_AFTER_MS }));
   }
@@ -153,18 +185,31 @@ export class InFlight {
       this.#check(this.clock.monotonicMs() - dueAtMs > LATE_MS);
       this.#refuseLate();
       if (this.#waiting.size > 0) this.#admit();
-      if (this.#count > 0) this.#checkLater();
+      if (this.#count === 0) this.#lateAtMs = -Infinity;
+      else if (!this.#isChecking) this.#checkLater();
     });
   }
 
   #check(isLate: boolean): void {
     this.#lateChecks = isLate ? this.#lateChecks + 1 : 0;
-    const least = Math.min(limits.requestsInFlightMin, this.max);
+    this.#watchForFlood(isLate);
     if (this.#lateChecks >= LATE_CHECKS) {
-      this.#limit = Math.max(least, Math.floor(Math.min(this.#limit, this.#count) * FALL));
+      const lowered = this.#floor.isActive ? 0 : Math.floor(Math.min(this.#limit, this.#count) * FALL);
+      this.#limit = Math.max(this.#floor.limit, lowered);
     } else if (!isLate && this.#isShort) {
       this.#limit = Math.min(this.max, this.#limit + RISE);
     }
     this.#isShort = this.#waiting.size > 0;
+  }
+
+  #watchForFlood(isLate: boolean): void {
+    const nowMs = this.clock.monotonicMs();
+    if (!isLate) {
+      if (nowMs - this.#lateAtMs > BUSY_MS) this.#lateAtMs = -Infinity;
+      return;
+    }
+    if (this.#lateAtMs === -Infinity) this.#watch.arrived(nowMs, true);
+    this.#lateAtMs = nowMs;
+    if (this.#watch.isGrowing(nowMs)) this.#watch.confirm(nowMs);
   }
 }

@@ -248,11 +248,13 @@ export class Intake {
   /** Starts a request that is not about one key. `begin` also gets the remaining time. */
   takeTimed<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this.#options;
-    const answer = this.enter(reply);
-    if (answer === undefined) return;
+    const refusal = this.refusal();
+    if (refusal !== undefined) return reply(refusal);
     const deadlineAtMs = clock.monotonicMs() + bounded(timeoutMs);
-    const run = (done: Reply<T>): void => begin(deadlineAtMs - clock.monotonicMs(), done);
-    this.#whenTimeIsKnown(deadlineAtMs, () => this.#confirming(deadlineAtMs, answer, run));
+    const run = (done: Reply<T>): void => begin(Math.max(0, deadlineAtMs - clock.monotonicMs()), done);
+    this.#inFlight.enterInTurn(reply, (answer) => {
+      this.#whenTimeIsKnown(deadlineAtMs, () => this.#confirming(deadlineAtMs, answer, run));
+    });
   }
 
   /**

@@ -1,8 +1,9 @@
 /**
  * A queue for requests that collect a page of keys or values. Only a few run at once, because a page takes much more
- * memory and time than the message that asks for it.
+ * memory and time than the message that asks for it. During a flood, the queue sheds its oldest requests (decision 115).
  */
 import { fail } from "../../base/failure.js";
+import { FloodWatch } from "../../base/flood-watch.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
 
@@ -11,9 +12,17 @@ const PAGE_TOO_LATE = fail("overloaded", "other lists took all of this one's tim
   retryAfterMs: PAGE_RETRY_MS,
 });
 
+interface Waiting {
+  readonly sinceMs: number;
+  readonly timeoutMs: number;
+  run(): void;
+  refuse(): void;
+}
+
 export class PageTurns {
   #running = 0;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: Waiting[] = [];
+  readonly #watch = new FloodWatch();
 
   /**
    * This queue is for requests that collect a page of keys or values. `mayBegin` decides whether a further one may
@@ -38,7 +47,8 @@ export class PageTurns {
    */
   take<T>(leftMs: number, answer: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this;
-    const untilMs = clock.monotonicMs() + leftMs;
+    const sinceMs = clock.monotonicMs();
+    const untilMs = sinceMs + leftMs;
     const end: Reply<T> = (outcome) => {
       this.#running--;
       answer(outcome);
@@ -53,22 +63,30 @@ export class PageTurns {
       if (nowMs < untilMs) begin(untilMs - nowMs, end);
       else end(PAGE_TOO_LATE);
     };
-    this.#waiting.push(run);
+    const refuse = (): void => {
+      cancel?.();
+      this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
+      answer(PAGE_TOO_LATE);
+    };
+    const waiting = { sinceMs, timeoutMs: leftMs, run, refuse };
+    this.#watch.arrived(sinceMs, this.#waiting.length === 0);
+    this.#waiting.push(waiting);
     this.#next();
-    if (!this.#waiting.includes(run)) return;
+    if (!this.#waiting.includes(waiting)) return;
     // A request that waits in this queue needs a timer for its own timeout, because the requests ahead of it may have
     // much later deadlines.
-    cancel = clock.after(leftMs, () => {
-      this.#waiting.splice(this.#waiting.indexOf(run), 1);
-      answer(PAGE_TOO_LATE);
-    });
+    cancel = clock.after(leftMs, refuse);
   }
 
   #next(): void {
+    const nowMs = this.clock.monotonicMs();
+    const isShed = ({ sinceMs, timeoutMs }: Waiting): boolean => this.#watch.sheds(nowMs, nowMs - sinceMs, timeoutMs);
+    while (this.#waiting[0] !== undefined && isShed(this.#waiting[0])) this.#waiting[0].refuse();
     if (!this.mayBegin(this.#running)) return;
     const next = this.#waiting.shift();
     if (next === undefined) return;
+    this.#watch.served();
     this.#running++;
-    next();
+    next.run();
   }
 }

@@ -1,8 +1,10 @@
 /**
  * A *lane* is the queue for the reads, or for the writes, of one user at one node. Requests begin in the order of their
  * arrival, and only a few run at once. So one user's flood of requests waits here, and not in the queues of disks and
- * sockets, where the requests of other users would wait behind it.
+ * sockets, where the requests of other users would wait behind it. While that flood lasts, the lane sheds its oldest
+ * requests (decision 115).
  */
+import { FloodWatch } from "../../base/flood-watch.js";
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 
@@ -14,7 +16,12 @@ export interface Turn {
    * second, a write costs 100 ms. It is 0 if there is no rate limit.
    */
   readonly costMs: number;
+  /** When the request arrived, on the monotonic clock. */
+  readonly sinceMs: number;
+  readonly timeoutMs: number;
   begin(): void;
+  /** Refuses the waiting request, and removes it from its lane. */
+  shed(): void;
 }
 
 /**
@@ -30,6 +37,7 @@ const STALLED_MS = 50;
 
 export class Lane {
   readonly #waiting = new Set<Turn>();
+  readonly #watch = new FloodWatch();
   #running = 0;
   /**
    * The user's running requests that count against the limit on how much one user may run at once. If none of them ends
@@ -85,6 +93,7 @@ export class Lane {
   }
 
   add(turn: Turn): void {
+    this.#watch.arrived(turn.sinceMs, this.#waiting.size === 0);
     this.#waiting.add(turn);
     this.#admit();
   }
@@ -143,10 +152,15 @@ export class Lane {
     this.#isAdmitting = true;
     try {
       for (const turn of this.#waiting) {
-        const atMs = this.#beginsAtMs(turn);
         const nowMs = this.clock.monotonicMs();
+        if (this.#watch.sheds(nowMs, nowMs - turn.sinceMs, turn.timeoutMs)) {
+          turn.shed();
+          continue;
+        }
+        const atMs = this.#beginsAtMs(turn);
         if (atMs > nowMs) return this.#wakeAt(atMs);
         this.#waiting.delete(turn);
+        this.#watch.served();
         this.#enter(turn, nowMs);
         turn.begin();
       }

@@ -171,6 +171,9 @@ export class UserShares implements Shares {
     const turn: Waiting = {
       weight: demand.weight + (WRITE_WEIGHT - 1) * writes + Math.floor(demand.bytes / BYTES_PER_WEIGHT),
       costMs: (1_000 * writes) / rate,
+      sinceMs,
+      timeoutMs,
+      shed: () => turn.refuse(tooLate()),
       begin: () => {
         endWait();
         const waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
