@@ -1,6 +1,8 @@
 /** The checks of `--slow`, by their names for `--check`. */
 import type { RunSummary } from "../run/result.js";
 import { runCounter, runRestarts, runTurns } from "./counter.js";
+import { runBurst } from "./burst.js";
+import { runFlood } from "./flood.js";
 import { runHang } from "./hang.js";
 import { runIdle } from "./idle.js";
 import { runLatency } from "./latency.js";
@@ -15,6 +17,8 @@ export const slowChecks = {
   restarts: runRestarts,
   hang: runHang,
   overload: runOverload,
+  flood: runFlood,
+  burst: runBurst,
   idle: runIdle,
   spread: runSpread,
 };

@@ -2,6 +2,7 @@
 import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import { limits, type Node } from "@kvorum/core";
 import { connectOver } from "../administration/socket.js";
+import type { Process } from "../world/process.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 
 /** `tcp`: a client that knows the ring. `urls`: one with the URL of each member. `http`: a caller that knows only one member. */
@@ -28,7 +29,16 @@ export async function clientOver(
 
 /** It calls the member's node as the routes of HTTP do, so all decisions about other members are that node's. */
 export function callerAt(world: SimulatedWorld, member: string): Caller {
-  const { process } = world.member(member);
+  const transport = transportAt(world, member, world.member(member).process);
+  return { name: `http@${member}`, entrance: "http", member, kv: new Kvorum(stackOver(transport)) };
+}
+
+/** Passes each request to the member's node as a task of `process`, without the client's queue and retries. */
+export function transportAt(
+  world: SimulatedWorld,
+  member: string,
+  process: Pick<Process, "run"> | undefined,
+): NodeTransport {
   const node = world.node(member) as Node;
   const inProcess =
     <A extends unknown[]>(call: (...given: A) => void) =>
@@ -51,6 +61,5 @@ export function callerAt(world: SimulatedWorld, member: string): Caller {
     },
   } as EmbeddedApi;
   const { primitives } = world;
-  const transport = new NodeTransport({ api, primitives, timeoutMs: limits.requestTimeoutMs, close: async () => {} });
-  return { name: `http@${member}`, entrance: "http", member, kv: new Kvorum(stackOver(transport)) };
+  return new NodeTransport({ api, primitives, timeoutMs: limits.requestTimeoutMs, close: async () => {} });
 }

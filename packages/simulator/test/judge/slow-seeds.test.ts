@@ -23,6 +23,8 @@ it.each([
   // All disks need 400 ms, and all members limp.
   ["overload", 6],
   ["overload", 10],
+  // All kinds of requests over TCP.
+  ["flood", 0],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],

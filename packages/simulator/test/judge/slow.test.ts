@@ -1,4 +1,4 @@
-/** A slow member slows no request, and that costs no guarantee (I1450 to I1456). slow-seeds.test.ts has the other faults and sizes. */
+/** A slow member slows no request, and that costs no guarantee (I1450 to I1456, I2500 to I2502). slow-seeds.test.ts has the other faults and sizes. */
 import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runSlow } from "../../src/slow/all.js";
@@ -19,3 +19,13 @@ it.each(["counter", "hang", "overload", "idle", "spread"] as const)(
     expect((await runSlow(3, { primitives, check })).violations).toEqual([]);
   },
 );
+
+it("a flood of puts leaves the capacity to fresh ones", async () => {
+  expect((await runSlow(2, { primitives, check: "flood" })).violations).toEqual([]);
+});
+
+it("a burst completes, and the calls that a flood has not shed keep their order", async () => {
+  const { violations, sometimes } = await runSlow(2, { primitives, check: "burst" });
+  expect(violations).toEqual([]);
+  expect(sometimes["calls shed"]).toBeGreaterThan(0);
+});
