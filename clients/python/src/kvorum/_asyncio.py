@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 
 from . import _io
+from ._flood import Queue
 
 
 @dataclass
@@ -36,7 +37,7 @@ class AsyncIO:
             for other in [each for each in list(self._loops) if each[1].is_closed()]:
                 self._loops.pop(other, None)
             pool = httpx.AsyncHTTPTransport(verify=self._tls, limits=_io.POOLED)
-            local = self._loops[place] = _OfLoop(pool, self.semaphore(_io.REQUESTS_MAX))
+            local = self._loops[place] = _OfLoop(pool, Queue(self.semaphore(_io.REQUESTS_MAX)))
             local.closer = _closing_with_loop(local)
             await anext(local.closer)
         return self._loops[place]

@@ -21,8 +21,8 @@ async def results_of(
     cluster: Cluster, operations: Iterable[Json], query: Json, timeout: Duration | None
 ) -> AsyncGenerator[tuple[Json, Json | KvorumError]]:
     """Yields each operation with its result, in their order. `timeout` applies to each request."""
-    for batch in _batches_of(operations):
-        with cluster.call(timeout) as call:
+    for at, batch in enumerate(_batches_of(operations)):
+        with cluster.call(timeout, is_next_step=at > 0) as call:
             results = await _send(cluster, call, batch, query)
         for pair in zip(batch, results, strict=True):
             yield pair
@@ -62,7 +62,7 @@ async def _send(cluster: Cluster, call: Call, batch: list[Json], query: Json) ->
         for at, each in enumerate(results)
     ]
     if 0 < len(left_out) < len(batch):
-        with cluster.call(call.timeout) as further:
+        with cluster.call(call.timeout, is_next_step=True) as further:
             rest = await _send(cluster, further, [batch[at] for at in left_out], query)
         for at, outcome in zip(left_out, rest, strict=True):
             outcomes[at] = outcome

@@ -118,7 +118,7 @@ class Client:
         If a key that it has read changes first, it runs again, so it must not have side effects. If it raises an
         error, nothing is written. `timeout` covers all runs.
         """
-        with self._cluster.call(timeout) as call:
+        with self._cluster.long_call(timeout) as call:
             return await transact(self._cluster, call, function)
 
     def lock(self, name: str, *, ttl: Duration = 30, timeout: Duration | None = None, bucket: str = "_locks") -> Lock:

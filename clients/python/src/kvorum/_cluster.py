@@ -1,5 +1,6 @@
 """Sends a request to the cluster: one deadline, retries of the identical request, and failover between nodes."""
 
+import math
 import random
 import re
 import ssl
@@ -16,6 +17,7 @@ import httpx
 
 from ._arguments import Duration, text_of, timeout_of
 from ._errors import KvorumError, KvorumWarning, bad_parameter, error_in, error_of
+from ._flood import Queue
 from ._io import IO
 from ._json import loads_response
 
@@ -30,6 +32,8 @@ class Call:
     def __init__(self, timeout: float) -> None:
         self.timeout = timeout
         self.may_have_written = False
+        self.queue_timeout = timeout
+        """During a flood, the call is shed after a small share of this. It is infinite once a request was sent."""
         self._deadline = time.monotonic() + timeout
         self._pause = 0.005
 
@@ -43,6 +47,14 @@ class Call:
         """Exponential backoff with jitter."""
         self._pause = min(2 * self._pause, 0.5)
         return min(self.left(), self._pause * random.uniform(0.5, 1))
+
+    async def enter(self, queue: Queue) -> bool:
+        """Returns False if the call's time is up first."""
+        outcome = await queue.enter(self.left(), self.queue_timeout)
+        if outcome == "shed":
+            why = "this client makes calls faster than the cluster responds, so it has not sent this one; slow down"
+            raise KvorumError("overloaded", why)
+        return outcome == "entered"
 
     def timed_out(self, why: str) -> KvorumError:
         return error_of("timeout", f"the call did not finish within {self.timeout:g} s: {why}")
@@ -127,8 +139,18 @@ class Cluster:
         self._is_closed = False
         self._warned: set[str] = set()
 
-    def call(self, timeout: Duration | None) -> Call:
-        return Call(self._timeout if timeout is None else timeout_of(timeout))
+    def call(self, timeout: Duration | None, *, is_next_step: bool = False) -> Call:
+        """A next step, such as a list's second page, continues earlier work, and so is never shed during a flood."""
+        call = Call(self._timeout if timeout is None else timeout_of(timeout))
+        if is_next_step:
+            call.queue_timeout = math.inf
+        return call
+
+    def long_call(self, timeout: Duration | None) -> Call:
+        """A call of many requests. Its long timeout does not mean that it should queue for longer during a flood."""
+        call = self.call(timeout)
+        call.queue_timeout = min(call.timeout, self._timeout)
+        return call
 
     async def request(self, call: Call, request: Request) -> Reply:
         """Repeats the request, on one node after the other, until it has a definite result or the call's time is up."""
@@ -140,8 +162,10 @@ class Cluster:
             if self._is_closed:
                 raise KvorumError("closed", "the client is closed")
             # Waiting here, and not in httpx's pool, keeps a long queue from looking like a hung node.
-            if call.left() == 0 or not await slots.acquire(call.left()):
+            if call.left() == 0 or not await call.enter(slots):
                 raise _summary(failures) if failures else call.timed_out("no time was left to send its next request")
+            # To shed a later request would waste the work of the earlier ones.
+            call.queue_timeout = math.inf
             node, begun = self._current, time.monotonic()
             try:
                 if node not in self._greeted:
@@ -152,7 +176,7 @@ class Cluster:
                 if call.left() > 0.01 or node not in failures:
                     failures[node] = failure
             finally:
-                slots.release()
+                slots.leave()
             self.leave(node)
             if all(each in failures and failures[each].is_lasting for each in self._nodes):
                 raise _summary(failures)
@@ -272,13 +296,13 @@ class Cluster:
     @asynccontextmanager
     async def turn(self, call: Call, name: object) -> AsyncIterator[None]:
         """Lets this client's calls with the same `name` run one at a time, so that they do not compete at the nodes."""
-        turn = (await self.io.local()).turns.setdefault(name, self.io.semaphore(1))
-        if not await turn.acquire(call.left()):
+        turn = (await self.io.local()).turns.setdefault(name, Queue(self.io.semaphore(1)))
+        if not await call.enter(turn):
             raise call.timed_out("it waited for an earlier call of this client on the same key or bucket")
         try:
             yield
         finally:
-            turn.release()
+            turn.leave()
 
     def warn(self, text: str) -> None:
         """Warns once for each text, at the line of the program that has made the call."""

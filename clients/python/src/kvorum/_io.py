@@ -12,6 +12,8 @@ from weakref import WeakSet, WeakValueDictionary
 
 import httpx
 
+from ._flood import Queue
+
 REQUESTS_MAX = 20
 # `Cluster` limits the requests, so the pool need not.
 POOLED = httpx.Limits(max_connections=None, max_keepalive_connections=REQUESTS_MAX, keepalive_expiry=30)
@@ -29,8 +31,8 @@ class Local[Transport]:
     """What a client has once in each process and event loop, because it is of no use in another."""
 
     pool: Transport
-    slots: Semaphore
-    turns: WeakValueDictionary[object, Semaphore] = field(default_factory=WeakValueDictionary)
+    slots: Queue
+    turns: WeakValueDictionary[object, Queue] = field(default_factory=WeakValueDictionary)
     streams: WeakSet[Transport] = field(default_factory=WeakSet)
 
 

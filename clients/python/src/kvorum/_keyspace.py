@@ -145,7 +145,7 @@ class Keyspace[Found](ABC):
         if self._collection is not None:
             path = f"/v1/ranges/{self._bucket}/{segment_of(self._collection, 'the key')}"
         while limit != 0:
-            call = self._cluster.call(timeout)
+            call = self._cluster.call(timeout, is_next_step="cursor" in query)
             await self._declaration.ensure(call)
             request = Request("GET", path, {**query, "limit": min(limit or _PAGE_MAX, _PAGE_MAX)})
             page = (await self._cluster.request(call, request)).json()
@@ -238,7 +238,7 @@ class Keyspace[Found](ABC):
         )
         count = 0
         while count != limit and not (index is None and end == ""):
-            call = self._cluster.call(timeout)
+            call = self._cluster.call(timeout, is_next_step="cursor" in query)
             await self._declaration.ensure(call, index=index)
             query |= {"count": "true", "r": self._r, "limit": limit and limit - count}
             page = (await self._cluster.request(call, Request("GET", path, query))).json()
@@ -346,7 +346,7 @@ class Keyspace[Found](ABC):
         query = {**query, "siblings": self._siblings, "r": self._r, "cursors": "true", "cursor": cursor or None}
         unreadable: list[tuple[str, str | None, KvorumError]] = []
         while limit != 0:
-            call = self._cluster.call(timeout)
+            call = self._cluster.call(timeout, is_next_step=query["cursor"] != (cursor or None))
             await self._declaration.ensure(call, index=index)
             query["limit"] = min(limit or _PAGE_MAX, _PAGE_MAX)
             page = (await self._cluster.request(call, Request("GET", path, query))).json()

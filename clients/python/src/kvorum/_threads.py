@@ -13,6 +13,7 @@ import httpx
 
 from . import _io
 from ._errors import bad_parameter
+from ._flood import Queue
 
 
 def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
@@ -34,7 +35,7 @@ class BlockingIO:
         pid = os.getpid()
         if pid not in self._processes:
             pool = httpx.HTTPTransport(verify=self._tls, limits=_io.POOLED)
-            self._processes.setdefault(pid, _io.Local(pool, self.semaphore(_io.REQUESTS_MAX)))
+            self._processes.setdefault(pid, _io.Local(pool, Queue(self.semaphore(_io.REQUESTS_MAX))))
         return self._processes[pid]
 
     async def send(self, request: httpx.Request, is_stream: bool) -> httpx.Response:
