@@ -105,9 +105,9 @@ async function countWithin(ms: number, calls: Promise<number>[]): Promise<number
 
 test("I2500, I2502: a flood leaves the capacity to fresh calls, in their order, and ends soon", async () => {
   const cluster = modelCluster();
-  await cluster.arrive(400, 5);
+  void (await cluster.arrive(400, 5));
   const flood = await cluster.arrive(400, 3);
-  await cluster.arrive(40, 2);
+  void (await cluster.arrive(40, 2));
   const calm = await cluster.arrive(40, 1);
   // A full window alone would take 640 ms.
   expect(await countWithin(600, flood)).toBeGreaterThan(0.9 * 3 * 200);
@@ -118,16 +118,16 @@ test("I2500, I2502: a flood leaves the capacity to fresh calls, in their order, 
 test("a flood keeps enough requests in flight if each has to wait for a slow disk", async () => {
   const cluster = modelCluster();
   cluster.delayMs = 600;
-  await cluster.arrive(400, 7);
+  void (await cluster.arrive(400, 7));
   expect(await countWithin(1_000, await cluster.arrive(400, 4))).toBeGreaterThan(0.65 * 4 * 200);
 });
 
 test("a bulk call that has begun is not shed by a flood", async () => {
   const cluster = modelCluster();
-  await cluster.arrive(400, 4);
+  void (await cluster.arrive(400, 4));
   const bulk = { hasBegun: true };
   const calls = Array.from({ length: 100 }, () => cluster.call(bulk));
-  await cluster.arrive(400, 1);
+  void (await cluster.arrive(400, 1));
   expect(await countWithin(5_000, calls)).toBe(100);
 });
 

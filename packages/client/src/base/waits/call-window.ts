@@ -115,6 +115,8 @@ export class CallWindow {
     const sinceMs = now();
     const endMs = (queue.endMs = sinceMs + queueMs);
     const lateMs = Math.min(LATE_MAX_MS, queueMs * LATE_SHARE);
+    // Shed here too, or a flood would seem to have ended whenever no response comes for a second.
+    if (this.#watch.isFlooded(sinceMs)) this.#admitNewCalls(sinceMs);
     if (!isNextStep) this.#watch.arrived(sinceMs, queue.first === undefined);
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
@@ -139,13 +141,17 @@ export class CallWindow {
   /** `hasFailed` says that the request has ended with a temporary error, such as a timeout. */
   leave(hasFailed = false): void {
     this.#running--;
-    const newCalls = this.#newCalls;
-    if (!this.#flood.isActive && newCalls.first === undefined) return this.#admitNextSteps();
+    if (!this.#flood.isActive && this.#newCalls.first === undefined) return this.#admitNextSteps();
     const nowMs = now();
-    const watch = this.#watch;
-    if (hasFailed) watch.failed();
+    if (hasFailed) this.#watch.failed();
     this.#flood.ended(nowMs, this.#running, hasFailed);
     this.#admitNextSteps();
+    this.#admitNewCalls(nowMs);
+  }
+
+  #admitNewCalls(nowMs: number): void {
+    const newCalls = this.#newCalls;
+    const watch = this.#watch;
     for (let call = newCalls.first; call !== undefined; call = newCalls.first) {
       const { sinceMs, endMs, patience, lateMs } = call;
       const timeoutMs = patience.bulk?.hasBegun === true ? Infinity : patience.timeoutMs;

@@ -133,10 +133,14 @@ export class InFlight {
     const nowMs = this.clock.monotonicMs();
     const hasTimedOut = !outcome.ok && outcome.failure.code === "quorum-not-met";
     if (!hasTimedOut) this.#watch.served();
-    // The node has so much to do that it works in vain, which would not let a burst complete either.
-    else if (this.#lateChecks >= LATE_CHECKS) this.#watch.confirm(nowMs);
+    const isOverloaded = this.#lateChecks >= LATE_CHECKS;
+    // A node that works in vain would not let a burst complete either. And a flood lasts until its requests have drained.
+    const isDraining = this.#floor.isActive && this.#count > this.#floor.limit;
+    if (isOverloaded && (hasTimedOut || isDraining)) this.#watch.confirm(nowMs);
     this.#floor.ended(nowMs, this.#count, hasTimedOut);
-    this.#limit = Math.max(this.#limit, this.#floor.limit);
+    // The next periodic check may be seconds late, so a flood's limit applies at once.
+    const { limit, isActive } = this.#floor;
+    this.#limit = isOverloaded && isActive ? limit : Math.max(this.#limit, limit);
   }
 
   #begin<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
@@ -194,8 +198,7 @@ export class InFlight {
     this.#lateChecks = isLate ? this.#lateChecks + 1 : 0;
     this.#watchForFlood(isLate);
     if (this.#lateChecks >= LATE_CHECKS) {
-      const lowered = this.#floor.isActive ? 0 : Math.floor(Math.min(this.#limit, this.#count) * FALL);
-      this.#limit = Math.max(this.#floor.limit, lowered);
+      this.#limit = Math.max(this.#floor.limit, Math.floor(Math.min(this.#limit, this.#count) * FALL));
     } else if (!isLate && this.#isShort) {
       this.#limit = Math.min(this.max, this.#limit + RISE);
     }
