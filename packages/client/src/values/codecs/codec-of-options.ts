@@ -11,8 +11,9 @@ import { isSchema } from "./schema.js";
 
 const NO_SCHEMA = {};
 /**
- * Caches one codec for each schema. Programs often open a bucket anew for each request, and concurrent updates of a key
- * can be combined into one write more often if their bucket objects have the same codec object.
+ * Caches one JSON codec for each schema, for buckets without the options `bigint` and `migrate`. Programs often open a
+ * bucket anew for each request, and concurrent updates of a key can be combined into one write more often if their
+ * bucket objects have the same codec object.
  */
 const codecs = new WeakMap<object, Codec<unknown>>();
 
@@ -29,7 +30,8 @@ export function documentCodec<T>(options: JsonOptions<T>): Codec<T> {
 
 /**
  * The codec for the options of `kv.bucket` and `kv.consistentBucket`.
- * @throws ValidationError if the options have neither a codec nor a schema.
+ * @throws ValidationError if the options have neither a codec nor a valid schema, or have a codec together with
+ * `schema`, `bigint` or `migrate`, which the codec would ignore.
  */
 export function bucketCodec<T>(
   bucket: string,

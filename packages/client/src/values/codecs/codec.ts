@@ -27,7 +27,10 @@ export type InputOf<In, Out> = unknown extends In ? never : [In] extends [Out] ?
  * {@link ValidationError} that names the key. Both may return a promise, for schemas that validate asynchronously.
  */
 export interface Codec<T, In = never> {
-  /** Carries the type that writes accept besides `T`. It exists only for the compiler, and is never set. */
+  /**
+   * Carries the type `In`, which writes accept besides `T`, such as a schema's input type with optional fields. It
+   * exists only for the compiler, and is never set.
+   */
   readonly "~input"?: ((value: In) => void) | undefined;
   /** The content type that is stored with each value. */
   readonly contentType: string;
@@ -44,8 +47,8 @@ export interface Codec<T, In = never> {
   readonly readsInPlace?: boolean | undefined;
   /**
    * Whether the output of `encode` is also valid for the given content type, such as `application/vnd.cart+json` for a
-   * JSON codec. If so, `update` and `writeBack` keep that type on a stored value. Without this function, they always
-   * write `contentType`.
+   * JSON codec. If so, a call that reads a value and writes a new one, such as `update`, keeps the stored value's
+   * content type. Without this function, it writes the codec's own `contentType`.
    */
   readonly writes?: ((contentType: string) => boolean) | undefined;
 }

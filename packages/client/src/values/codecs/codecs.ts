@@ -40,7 +40,7 @@ export function json(first?: unknown, options?: Options): Codec<unknown> {
 
 /**
  * A codec that stores values as MessagePack, which also preserves bytes, dates and NaN. A write rejects values that
- * MessagePack would change, such as a Map. For schemas, `bigint` and `T`, see {@link json}.
+ * MessagePack would change, such as a Map. A schema, the option `bigint` and the type `T` work as for {@link json}.
  */
 export function msgpack<T>(options?: NumberOptions): Codec<T>;
 export function msgpack<In, Out extends In>(

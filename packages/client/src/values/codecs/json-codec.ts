@@ -23,7 +23,8 @@ const mark = drawnOnce();
 
 /**
  * Creates the JSON codec. `takesToJson` allows objects with a `toJSON` method, such as dates. It is set if there is a
- * schema, which can convert their JSON back. `bigint` is the codec's option of that name.
+ * schema, which can convert their JSON back. With `bigint`, all integers beyond the safe range are read as bigints, and
+ * small bigints may be written too.
  */
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);

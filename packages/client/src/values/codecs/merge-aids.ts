@@ -10,8 +10,9 @@ import { givesOwnBytes } from "./own-bytes.js";
 import type { ReadNumbers } from "./rounded.js";
 
 /**
- * A variant of a codec that preserves the digits of every number. A number that JavaScript would change is decoded as a
- * `Digits` object.
+ * A variant of a codec that preserves the digits of every number. Edits use it, so that the numbers which a program has
+ * not changed are written back as they were. In JSON, a number that JavaScript would print differently is decoded as a
+ * bigint, or as a `Digits` object that holds its text.
  */
 export interface ExactFormat {
   decode(bytes: Uint8Array): unknown;
@@ -25,8 +26,8 @@ interface SchemaAids {
    */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
   /**
-   * Prepares the stored value `bytes` for a patch: migrates it, and adds the schema's defaults that the patch needs.
-   * Undefined if the bytes cannot be decoded.
+   * Prepares the stored value `bytes` for a patch: converts it with the option `migrate` if the schema rejects it, and
+   * adds the schema's defaults that the patch needs. Undefined if the bytes cannot be decoded.
    */
   patchable(
     bytes: Uint8Array,
@@ -35,7 +36,7 @@ interface SchemaAids {
   ): Patchable | undefined | Promise<Patchable | undefined>;
   /**
    * Returns `bytes`, the encoding of `value`, without the defaults that differ on each run of the schema, such as
-   * random IDs.
+   * random IDs. It is used for the `initial` value of documents, so that all clients start from the same bytes.
    */
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
@@ -47,11 +48,14 @@ interface SchemaAids {
 }
 
 interface MergeAids {
-  /** Parses a part of a JSON value, without validating it against the schema. */
+  /**
+   * Parses a part of a JSON value, such as one side of a conflict, without validating it against the schema, which
+   * describes only whole values. Only the JSON codec has this function.
+   */
   readonly parse?: ((json: string) => unknown) | undefined;
   readonly exact?: ExactFormat;
   readonly schema?: SchemaAids;
-  /** The same codec without its schema. */
+  /** The same codec without its schema. An update uses it to read a stored value that the schema rejects. */
   readonly unchecked?: Codec<unknown>;
 }
 
@@ -74,7 +78,7 @@ export function aidsOf<T>(codec: Codec<T>): MergeAids {
 
 /**
  * Whether decoding `bytes` may give something other than `value`, which was just encoded to them. That is so if a
- * schema has added defaults or converted something.
+ * schema has added defaults or converted something. It is always false for a codec without a schema.
  */
 export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array): boolean {
   return schemaOf(codec)?.isOutput(value, bytes) === false;

@@ -4,8 +4,8 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 export interface NumberOptions {
   /**
    * With `true`, all integers beyond `Number.MAX_SAFE_INTEGER` are read as bigints, and not only those that a number
-   * would round. Small bigints can then be written too. They are read back as numbers, unless a schema rejects a number
-   * there.
+   * would round. Bigints that fit a number can then be written too. They are read back as numbers, unless the schema
+   * rejects a number at that path.
    */
   readonly bigint?: boolean | undefined;
 }

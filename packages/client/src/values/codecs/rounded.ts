@@ -21,8 +21,8 @@ const REMEMBERED = 100_000;
 const byContext = new Recent<ReadNumbers>(REMEMBERED / 10);
 /**
  * The stored text of numbers that a read has rounded, by their rounded value. It lets a write without that read's
- * context, such as a copy to another key, detect that it would store a rounded number. It has only numbers so long or
- * large that a program would not produce them by chance.
+ * context, such as a copy to another key, detect that it would store a rounded number. The map has only numbers so long
+ * or large that a program would not produce them by chance.
  */
 const byValue = new Recent<string>(REMEMBERED);
 let hasRounded = false;
@@ -62,8 +62,9 @@ export function encodeWith<T>(
 }
 
 /**
- * If `number` is a long decimal fraction that a read has rounded, returns its stored digits, so that a write can
- * restore them. `read` has the stored texts of that read's numbers. Undefined if several different texts were parsed to
+ * If a read has rounded a stored number to `number`, returns the stored digits, so that a write can restore them. That
+ * is done only if `number` has at least 14 significant digits, because a program could have produced a shorter one by
+ * chance. `read` has the stored texts of that read's numbers. Undefined if several different texts were parsed to
  * `number`.
  */
 export function digitsFor(number: number, read: ReadNumbers | undefined): string | undefined {
@@ -73,7 +74,8 @@ export function digitsFor(number: number, read: ReadNumbers | undefined): string
 
 /**
  * If `number` seems to be the rounded form of a stored number, returns that number's text for an error message.
- * Undefined if `number` is safe to write.
+ * Undefined if `number` is safe to write, which includes the case that the write can restore its stored digits. `read`
+ * has the stored texts of the numbers in the read that the write is based on.
  */
 export function roundedBy(number: number, read: ReadNumbers | undefined): string | undefined {
   if (read !== undefined) {

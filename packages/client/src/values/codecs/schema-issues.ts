@@ -37,7 +37,10 @@ export class SchemaIssues extends Error {
   }
 }
 
-/** The paths of `stored` at which the schema refuses the JSON of a date, but would accept the date. */
+/**
+ * Returns the paths of `stored` at which the schema rejects the string that JSON makes of a date, but would accept that
+ * `Date` itself. They let the error message explain that JSON has no dates.
+ */
 export function* refusedDates(schema: StandardSchemaV1, stored: unknown, issues: Issues): Steps<Path[]> {
   const isOfDate = (text: unknown): boolean => typeof text === "string" && new Date(text).toJSON() === text;
   const paths = issues.map(pathOf).filter((path) => isOfDate(valueAt(stored, path)));

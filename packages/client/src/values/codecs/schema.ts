@@ -42,7 +42,10 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
   return withAids({ parse: aidsOf(inner).parse, schema: checked, unchecked: inner }, codec);
 }
 
-/** The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. */
+/**
+ * The schemas for which the warning `KVORUM_DATE` was printed, so that each gets it only once. It says that a default
+ * which is a `Date` cannot be stored, because the schema rejects the string that JSON makes of it.
+ */
 const warnedOfDates = new WeakSet<object>();
 
 class CheckedFormat<T> {
@@ -52,7 +55,10 @@ class CheckedFormat<T> {
    * program wrote, an update can return the program's value, and need not decode the bytes again.
    */
   readonly #outputs = new WeakMap<Uint8Array, unknown>();
-  /** The bytes of the stored values that the schema accepted only after `migrate`. */
+  /**
+   * The bytes of the stored values that the schema accepted only after the program's function `migrate` had converted
+   * them. An edit of such a value must not count that conversion as a change by the writer.
+   */
   readonly #migrated = new WeakSet<Uint8Array>();
   readonly #starts: Starts;
 
@@ -142,10 +148,10 @@ class CheckedFormat<T> {
       const shown = valueAt(edit.output, path);
       const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
       if (!isConverted || !same(set, valueAt(stored, path))) continue;
-      // The schema converts this field on each read, and the program's value would be stored for it as it is. But
-      // `source` is newer than what the program has read. So the program may not have changed the field at all: this
-      // may be the old, already converted value of a field that another writer has changed since. Storing that would
-      // convert it twice.
+      // The schema converts this field on each read, and the program's value would be stored for it as it is. With
+      // `isLater`, the stored value in `source`, with which the program's value was compared, is newer than what the
+      // program has read. So the program may not have changed the field at all: this may be the old, already converted
+      // value of a field that another writer has changed since. Storing that would convert it twice.
       if (source.isLater === true)
         throw new TypeError(
           `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
@@ -158,8 +164,8 @@ class CheckedFormat<T> {
           `the schema converts ${path.join(".") || "the value"} at each read, and would convert the new value again: set its stored value with patch, or convert it outside the schema`,
         );
     }
-    // Encode now, because the next step may wait for the bucket's settings, and the program may modify its value
-    // meanwhile.
+    // Encode now, because `completed` below may wait for a request for the bucket's settings, and the program may
+    // modify its value meanwhile.
     const bytes = form.encode(stored);
     const own = same(stored, edit.output) ? stored : this.#exact.decode(bytes);
     const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers, { seen: next });
@@ -186,8 +192,8 @@ class CheckedFormat<T> {
 
   /**
    * A second try for a value that the schema has rejected: validates its encoded form instead. For example, a schema
-   * that converts strings to dates rejects a `Date`, but accepts its JSON. The result counts only if it has the
-   * program's own values at all paths that were rejected.
+   * that converts strings to dates rejects a `Date`, but accepts its JSON. The schema's output is returned only if it
+   * equals the program's value `next` at all paths that the first try rejected (`issues`). Otherwise this throws.
    */
   *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<T> {
     const result = yield* tried(() => this.#checkStored(this.inner.decode(encode(), this.inner)));
@@ -239,8 +245,9 @@ class CheckedFormat<T> {
     try {
       return (yield* waited(this.#read(bytes))).value;
     } catch (error) {
-      // If the schema rejects the JSON of a date that is only a default, the caller catches this error, and the write
-      // succeeds without storing that default. No error would tell the program, so print a warning.
+      // If the schema rejects the JSON string of a `Date` that it has itself added as a default, the caller catches
+      // this error, and the write succeeds without storing that default. No error would tell the program, so print a
+      // warning.
       const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
       if (path && !warnedOfDates.has(this.schema)) {
         warnedOfDates.add(this.schema);

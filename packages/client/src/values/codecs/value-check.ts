@@ -14,7 +14,10 @@ type Fate = "fields" | "kept" | { readonly into: string };
 export interface Format {
   readonly name: string;
   readonly keepsNaN: boolean;
-  /** Whether bigints that fit a JavaScript number may be written too. They are read back as numbers. */
+  /**
+   * Whether bigints that fit a JavaScript number may be written, although they are read back as numbers. Otherwise a
+   * write rejects them. This flag does not affect larger bigints.
+   */
   readonly keepsBigint?: boolean;
   /**
    * If the write replaces a value in which a read had to round a number: the stored texts of that value's numbers. They
@@ -24,7 +27,10 @@ export interface Format {
   readonly fateOf: (value: object) => Fate;
 }
 
-/** Describes JSON. If `takesToJson` is set, objects with a `toJSON` method are allowed. */
+/**
+ * Describes which values JSON preserves, for the check that rejects a write of any other. `takesToJson` allows objects
+ * with a `toJSON` method, and `keepsBigint` allows bigints that would be read back as numbers.
+ */
 export function jsonFormat(takesToJson: boolean, keepsBigint: boolean): Format {
   const fateWithToJson: Fate = takesToJson ? "kept" : { into: "the result of its toJSON method" };
   return {
@@ -47,8 +53,9 @@ export const msgpackFormat: Format = {
 };
 
 /**
- * Says how an object without special support is encoded. A plain object or an instance of a program's own class is
- * written field by field. Built-in classes such as Map do not hold their content in fields, so it would be lost.
+ * Says what JSON or MessagePack does with an object for which it has no encoding of its own. A plain object or an
+ * instance of a program's own class is written field by field. Built-in classes such as Map do not hold their content
+ * in fields, so it would be lost.
  */
 function fateOfFields(value: object): Fate {
   return Object.prototype.toString.call(value) === "[object Object]" ? "fields" : { into: "an empty object" };

@@ -23,18 +23,24 @@ const PATTERNS = {
   uri: String.raw`^[A-Za-z][A-Za-z0-9+.-]{0,63}:`,
   uuid: uuid("[0-9a-fA-F]"),
   ...Object.fromEntries(["1", "3", "4", "5", "6", "7", "8"].map((version) => [`uuid${version}`, uuid(version)])),
-  // The following formats accept any string, so their pattern is empty.
+  // The formats `password`, `binary` and `path` accept any string, so their pattern is empty.
   password: "",
   binary: "",
   path: "",
 };
 
-/** Only this many characters of a `uri` are parsed, because converting a host name to ASCII takes quadratic time. */
+/**
+ * To check that a string has the JSON Schema format `uri`, only this many of its characters are parsed, because
+ * converting a host name to ASCII takes quadratic time.
+ */
 const URL_CHARS_MAX = 8_192;
 
 const hasRealDate = (text: string): boolean => new Date(text.slice(0, 10)).toJSON()?.startsWith(text.slice(0, 10));
 
-/** Additional checks, by format, for what a regular expression cannot express, such as whether a date exists. */
+/**
+ * Additional checks for the JSON Schema keyword `format`, which a string must pass besides the format's regular
+ * expression. They test what a regular expression cannot express, such as whether a date exists.
+ */
 const FURTHER: Partial<Record<string, (text: string, spend: Spend) => boolean>> = {
   date: hasRealDate,
   "date-time": hasRealDate,

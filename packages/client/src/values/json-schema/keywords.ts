@@ -8,13 +8,14 @@ import { Pattern } from "./pattern.js";
 type Schema = Record<string, unknown>;
 
 /**
- * A keyword of our own that is added to each subschema. Its value estimates the work of checking that subschema,
- * without the subschemas in it, so that the validator can stop a check that costs too much.
+ * A JSON Schema keyword of Kvorum's own, which is added to each subschema before the validator gets it. Its value
+ * estimates the work of checking that subschema, without the subschemas in it, so that the validator can stop a check
+ * that costs too much.
  */
 export const COST = "kvorumCost";
 
 /**
- * The keywords that only describe a value and require nothing of it, so the validator does not get them.
+ * The JSON Schema keywords that only describe a value and require nothing of it, so the validator does not get them.
  * `discriminator` is among them because the `oneOf` next to it already enforces the same.
  */
 const ANNOTATIONS = new Set(
@@ -65,8 +66,9 @@ export function enforceable(schema: unknown, at = "#", depth = 0): unknown {
 }
 
 /**
- * Whether `keyword` can be dropped because the subschema's `pattern` enforces the same. Zod emits formats of its own,
- * such as `cuid`, and states each as a pattern too.
+ * Whether `keyword` can be dropped because the subschema's `pattern` enforces the same. That is assumed for an unknown
+ * `format` and for `contentEncoding`, which would otherwise be rejected. Zod emits formats of its own, such as `cuid`,
+ * and states each as a pattern too.
  */
 function isSaidByPattern(keyword: string, { pattern, format }: Schema): boolean {
   const isUnknownFormat = keyword === "format" && !FORMAT_NAMES.includes(format as string);

@@ -15,7 +15,10 @@ type State = { seenAt?: number } & (
   | { readonly kind: "assertion"; readonly holds: (text: string, at: number) => boolean; readonly next: State }
 );
 
-/** The most states that a pattern's automaton may have. Repetitions are expanded, so `a{1000}` alone has a thousand. */
+/**
+ * The most states that the automaton for a JSON Schema's regular expression may have. A larger pattern is rejected.
+ * Repetitions are expanded, so `a{1000}` alone has about a thousand states.
+ */
 const STATES_MAX = 10_000;
 
 export class Pattern {
@@ -25,8 +28,9 @@ export class Pattern {
   readonly #classes = new Map<string, (code: number) => boolean>();
   #states = 0;
   /**
-   * Counts the text positions that all matches have visited so far. A state is marked as visited with this number
-   * (`seenAt`). The number never repeats, so the marks need not be cleared between positions or matches.
+   * Counts the text positions that all matches of this pattern have visited so far. So that a state of the automaton is
+   * visited only once at each position, it is marked as visited with this number (`seenAt`). The number never repeats,
+   * so the marks need not be cleared between positions or matches.
    */
   #position = 0;
 
@@ -48,7 +52,10 @@ export class Pattern {
     return this.#matches(this.#start, text, 0, !this.#isAnchored);
   }
 
-  /** Ajv caches compiled patterns under this text, so it must differ for different patterns. */
+  /**
+   * Ajv, the JSON Schema validator, caches compiled patterns under the text that this method returns, so it must differ
+   * for different patterns.
+   */
   toString(): string {
     return this.source;
   }

@@ -62,9 +62,9 @@ class CompiledSchema {
     if (isValid !== false) return isValid === true ? [] : [TOO_COSTLY];
     const explain = (this.#explain ??= this.#compile({ allErrors: true }));
     const all = run(() => (explain(value) ? [] : violationsIn(explain.errors ?? [], this.#spell)));
-    // If listing all errors takes too many steps, report those that the first check has found, but without a `kind`. An
-    // edit may keep a violation that the old value already had, which is recognized by its `kind`. With an incomplete
-    // list, there is no way to tell that the edit adds no new one.
+    // If listing all errors takes too many steps, report those that the first check has found, but without their
+    // `kind`. Nodes allow an edit to keep a violation that the old value already had, and recognize it by its `kind`.
+    // With an incomplete list they could not tell that the edit adds no new violation, so none may count as an old one.
     const first = (): Violation[] =>
       violationsIn(this.#isValid.errors?.slice(0, 100) ?? [], String).map(({ path, message }) => ({ path, message }));
     const violations = all ?? first();
@@ -109,8 +109,8 @@ class CompiledSchema {
       before: "$ref",
       trackErrors: true,
       code({ gen, data, schema, parentSchema, errsCount }) {
-        // After a `$ref` that fails, Ajv copies the list of all errors so far. So a subschema with a `$ref` is also
-        // charged for the length of that list.
+        // After a `$ref` that fails, Ajv copies the list of all errors so far. So for a subschema with a `$ref`, the
+        // length of that list also counts against the validation's limit of steps.
         const cost = parentSchema["$ref"] === undefined ? _`${schema}` : _`${schema} + ${errsCount} / 8`;
         gen.code(_`${gen.scopeValue("func", { ref: spendOn })}(${cost}, ${data})`);
       },
@@ -120,8 +120,9 @@ class CompiledSchema {
 }
 
 /**
- * Estimates the steps that one subschema's keywords may spend on a value without descending into it. They grow with the
- * length of a string or an array, and with the number of an object's fields.
+ * Estimates the work that one subschema's keywords may do on a value without descending into it, in the steps that
+ * count against a validation's limit. The steps grow with the length of a string or an array, and with the number of an
+ * object's fields.
  */
 function breadthOf(value: unknown): number {
   if (typeof value === "string") return value.length / 8;

@@ -21,8 +21,8 @@ import { mergeText } from "./text.js";
 export const MERGING = { text: nodeText, keyedHash, mergeText } as const;
 
 /**
- * The read that each sibling came from. The key is the sibling's `clock` object, which survives a shallow copy of the
- * sibling.
+ * The read that each decoded sibling came from, so that a built-in resolver can find the sibling's stored bytes and
+ * change record. The key is the sibling's `clock` object, which survives a shallow copy of the sibling.
  */
 const reads = new WeakMap<object, Conflicted<unknown>>();
 
@@ -32,15 +32,22 @@ export class Conflicted<T> {
    * what.
    */
   guessed: readonly OpenPath[] = [];
-  /** Set by the resolver `fields()` when it fails: the paths that it could not merge. */
+  /**
+   * Set by the resolver `fields()` when it leaves a conflict to a person: the paths that it could not merge, and the
+   * rest of the value. They are passed on in the program's ConflictError.
+   */
   unmerged: Unmerged | undefined;
-  /** The encoded result of the latest merge of the siblings' stored bytes, if that merge left no conflict. */
+  /**
+   * The encoded result of the latest merge of the siblings' stored bytes, if that merge left no conflict. A write of
+   * the merged value can start from these bytes, which may have fields that the codec drops.
+   */
   merged: Pick<StoredSibling, "value" | "contentType"> | undefined;
   #isResolving = false;
   #pending: Promise<unknown> | undefined;
   /**
-   * The results that an asynchronous codec has returned so far, by their input in base64. Each function returns the
-   * value, or throws the codec's error.
+   * The results that an asynchronous codec has returned so far, by their input in base64. A resolver cannot wait for
+   * the codec, so it is run again once the result is here. Each entry is a function that returns the value, or throws
+   * the codec's error.
    */
   readonly #answers = new Map<string, () => T>();
   /**
@@ -76,7 +83,8 @@ export class Conflicted<T> {
   }
 
   /**
-   * The stored versions of these siblings. `isAsRead` is false if the program has replaced the value of any of them.
+   * The stored versions of these siblings. `isAsRead` is false if the program has replaced the `value` of any of them
+   * since the read, so that the stored bytes no longer stand for it.
    */
   versionsOf(siblings: readonly Sibling<T>[]): { readonly versions: StoredSibling[]; readonly isAsRead: boolean } {
     const own = this.#asRead;
@@ -130,8 +138,9 @@ export class Conflicted<T> {
   }
 
   /**
-   * Runs a resolver. Resolvers are synchronous, but a schema may not be. If the resolver needs a result that the codec
-   * has not returned yet, its own result or error is discarded, and it is called again once that result is there.
+   * Runs a resolver, which merges this read's siblings. Resolvers are synchronous, but a codec with a schema may not
+   * be. If the resolver needs a value that the codec has not finished decoding, the resolver's result or error is
+   * discarded, and it is called again once that value is there.
    */
   run(resolve: () => T): T | Promise<T> {
     this.#isResolving = true;
@@ -150,8 +159,8 @@ export class Conflicted<T> {
 }
 
 /**
- * Builds a resolver's second argument. Computing the siblings' common ancestor costs a merge, so that is done only if
- * the resolver reads `ancestor`.
+ * Builds the second argument of a resolver, the function that merges `siblings`. Computing the siblings' common
+ * ancestor costs a merge, so that is done only if the resolver reads `ancestor`.
  */
 export function historyOf<T>(siblings: readonly Sibling<T>[]): History<T> {
   let known: History<T> | undefined;

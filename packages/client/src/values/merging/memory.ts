@@ -13,23 +13,32 @@ import type { Source } from "../codecs/edits/source.js";
 import { withoutReadName } from "../../base/results/read-names.js";
 import type { ReadResult } from "../../base/results/read-result.js";
 
-/** What a write needs to know about the read that it is based on. */
+/** What a write needs to know about the read that it is based on, in order to compute its change record. */
 export interface Basis {
   readonly read: ReadResult;
-  /** The merge rules of the resolver that merged the read's siblings. */
+  /**
+   * The merge rules that the program has given to the read's resolver, as in `threeWay({ rules })`, if any. They apply
+   * in addition to those of the bucket.
+   */
   readonly rules: MergeRules | undefined;
 }
 
-/** The kinds of information that can be remembered for a causal context. */
+/** The kinds of information that this process can cache for a causal context, for a later write with that context. */
 export interface Facts {
   /**
    * The key's versions, as the response with this context returned them. `isWider` is set if that was the response to a
    * write, and includes versions of other writers that the context does not cover.
    */
   readonly state: Basis & { readonly isWider?: boolean };
-  /** The encoded value that was stored by the write which returned this context. */
+  /**
+   * The encoded value that was stored by the write which returned this context. A further edit with this context starts
+   * from that value.
+   */
   readonly written: Uint8Array;
-  /** Returns the stored value that was read with this context, and the schema's output for it (calls/sources.ts). */
+  /**
+   * Returns the stored value that was read with this context, and the schema's output for it (calls/sources.ts). A put
+   * with this context uses them to keep the stored parts that the program has not changed.
+   */
   readonly source: () => Source;
   /**
    * For an update whose result was never stored, because it was combined with later updates into one write: `seen` is
@@ -44,9 +53,9 @@ type SizedFacts = { [F in keyof Facts]?: { readonly value: Facts[F]; readonly by
 const FACT_BYTES = 512;
 
 /**
- * One section of the cache, which may use the fraction `part` of the cache's bytes. It has two generations of entries.
- * When the young generation has filled half of the section, it becomes the old one, and the previous old one is dropped
- * as a whole.
+ * One section of the process's cache of reads and writes, whose keys are causal contexts. The section may use about the
+ * fraction `part` of the cache's bytes. It has two generations of entries. When the young generation has filled half of
+ * the section, it becomes the old one, and the previous old one is dropped as a whole.
  */
 class Share {
   young = new Map<string, SizedFacts>();
@@ -73,9 +82,10 @@ class Share {
 }
 
 /**
- * The three sections of the cache: for reads, for writes, and for the results of updates that were never stored
- * (`draft`). An entry evicts only entries of its own section. So no number of reads evicts a write, and neither reads
- * nor writes evict a `draft`, which could not be fetched from the cluster again.
+ * The three sections of the cache of what this process knows about causal contexts. `ofReads` is for reads, and
+ * `ofWrites` for writes. `ofEdits` is for the result of an update that was never stored, because later updates shared
+ * its write (a `draft`). An entry evicts only entries of its own section. So no number of reads evicts a write, and
+ * neither reads nor writes evict a `draft`, which could not be fetched from the cluster again.
  */
 export const ofReads = new Share(0.5);
 export const ofWrites = new Share(0.3);
@@ -83,8 +93,8 @@ export const ofEdits = new Share(0.2);
 const shares = [ofReads, ofWrites, ofEdits];
 
 /**
- * Drops what is remembered for a context. The simulator's clients share one process, and use this to act as separate
- * ones.
+ * Drops what this process has cached for a causal context, such as the versions that its read returned. The simulator's
+ * clients share one process and its cache, and use this to act like separate processes.
  */
 export function forgetContext(context: string): void {
   for (const { young, old } of shares) {

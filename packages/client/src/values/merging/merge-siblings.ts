@@ -42,13 +42,16 @@ export interface SiblingsMerge<T> {
 }
 
 export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
-  /** Transforms each stored version before the merge. */
+  /** Transforms each stored version before the merge. It is not used if the decoded values are merged instead. */
   readonly as?: (version: MergeVersion) => MergeVersion;
-  /** Merge rules that take precedence over those of the bucket. */
+  /**
+   * Merge rules that take precedence over those of the bucket. No rules apply if the decoded values are merged instead
+   * of the stored bytes.
+   */
   readonly rules?: MergeRules | undefined;
   /**
-   * Is given the merge of the stored JSON, and returns whether it can be used. It cannot if a codec stores the
-   * program's values in another shape. The decoded values are then merged instead.
+   * Is given the merge of the siblings' stored JSON, and returns whether to use that merge. It should return false if a
+   * codec stores the program's values in another shape. The decoded values are then merged instead.
    */
   readonly fits?: (merge: Merge) => boolean;
 }
@@ -97,8 +100,9 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
     const value = partOf(merge.value as Json) as T;
     const schema = read && aidsOf(read.codec).schema;
     if (read === undefined || schema === undefined) return value;
-    // The merged parts are already the schema's output. Validate the result as an edit of the stored values, or the
-    // schema would convert those parts twice.
+    // The decoded values were merged, so the parts of `value` are already the schema's output. Running the schema on
+    // them directly would convert them twice. So to validate `value`, encode it as an edit of the stored siblings,
+    // which puts the unchanged parts back in their stored form, and decode that.
     const source = {
       bytes: undefined,
       siblings: versions?.toSorted((a, b) => compareAge(b, a)).map((each) => each.value),

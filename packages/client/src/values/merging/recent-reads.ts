@@ -32,8 +32,9 @@ export function rememberRead({ read, rules }: Basis): void {
 }
 
 /**
- * Remembers `after`, the key's whole state after the write that returned `context`. It may include versions of other
- * writers, which this writer has not seen.
+ * Caches `after`, the key's whole state after the write that returned `context`, because a later put with that context
+ * needs those versions to tell what it has changed. The state may include versions of other writers, which this writer
+ * has not seen.
  */
 export function rememberState(context: string, after: ReadResult): void {
   const isCovered = ({ dot }: MergeVersion): boolean =>
@@ -47,8 +48,8 @@ export function rememberState(context: string, after: ReadResult): void {
 
 /**
  * Remembers the value of a write, because a later edit with the write's context starts from that value. `after` is the
- * key's state from the write's response, which is remembered separately. If the value is the only version in that
- * state, it is not remembered a second time.
+ * key's state from the write's response, which is remembered separately. If `after` has the same context, and this
+ * value as its only version, the value is not remembered a second time.
  */
 export function rememberWritten(context: string, bytes: Uint8Array, after?: ReadResult): void {
   const only = after?.contextText === context && after.versions.length === 1 ? after.versions[0] : undefined;
@@ -63,10 +64,12 @@ export function recentRead(context: string | null | undefined): Basis | undefine
 
 /**
  * Computes the change record of a put whose writer found the key missing (I1131). Only the bucket's settings are taken
- * from `read`, because the key may have got a value since. `name` is the put's idempotency key. It is the same for all
- * attempts, so that the elements which they insert count only once.
+ * from `read`, because it may be a later read than the writer's, and may show a value that the writer has not seen.
+ * `name` is the put's idempotency key. It is the same for all attempts, so that the elements which they insert count
+ * only once.
  *
- * With `initial`, the put is an edit of that value, so the counters of concurrent creations add up (I1684).
+ * With `initial`, the value that stands in for a missing document, the put is recorded as an edit of that value, so the
+ * counters of concurrent creations add up (I1684).
  */
 export function recordOfCreation(
   read: ReadResult,
@@ -103,7 +106,8 @@ export function recordOf(
   const writeId = sha256(utf8(name), 8);
   const start = startIn(startOf(written.value)?.bytes, text);
   // The client cannot know whether its write will be concurrent with another. So it assumes that it will (`true`), and
-  // the change record includes the old values, which a merge needs as the common ancestor.
+  // unless the bucket has change records turned off, the record includes the old values, which a merge needs as the
+  // common ancestor.
   const options = { text, keyedHash, mergeText, changes: changesOfWrite(changes, true), start, intent, writeId };
   return recordOfWrite(read.versions, written, joinedRules(merge, rules), options);
 }

@@ -6,7 +6,10 @@ import type { MergeRules } from "@kvorum/core/client";
 
 export const NO_RULES: MergeRules = {};
 
-/** For each resolver that `threeWay({ rules })` has created, its rules. */
+/**
+ * For each resolver that `threeWay({ rules })` has created, or that `custom` has wrapped around one, its merge rules. A
+ * write looks them up here, because its change record must follow the same rules as the merge.
+ */
 export const resolverRules = new WeakMap<object, MergeRules | undefined>();
 
 /**

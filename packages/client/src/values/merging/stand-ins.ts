@@ -66,7 +66,9 @@ function isPlain(value: unknown): boolean {
 
 /**
  * Makes up a dot and a vector clock for a sibling that has no stored version, so that it is concurrent with all others.
- * Siblings that were written with a context get a common earlier write in their clocks, whose value is unknown.
+ * Unless the sibling's `origin` says that it was written without a context, the clock also covers a made-up earlier
+ * write that is the same for all siblings. The merge then treats them as edits of one unknown value, and not as
+ * independent creations.
  */
 function madeUp(
   { timestamp, origin }: Sibling<unknown>,

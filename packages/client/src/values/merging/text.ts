@@ -4,7 +4,10 @@
  */
 import { LCS } from "node-diff3";
 
-/** A range of whole lines, as it reads in the common ancestor and in each of the texts. */
+/**
+ * A range of whole lines in a three-way merge of texts: its content in the common ancestor, and in each of the texts
+ * that were edited from that ancestor.
+ */
 export interface TextHunk {
   readonly ancestor: string;
   readonly texts: readonly string[];
@@ -13,8 +16,9 @@ export interface TextHunk {
 }
 
 /**
- * The most pairs of equal lines that are examined when a text is matched with its ancestor. Their number is quadratic
- * in a text that repeats a few lines. The limit counts pairs and not time, so that all readers get the same result.
+ * The most pairs of equal lines that are examined when an edited text is compared with its ancestor for a merge. Their
+ * number is quadratic in a text that repeats a few lines. Beyond the limit, the comparison is coarser, and more lines
+ * count as changed. The limit counts pairs and not time, so that all readers get the same result.
  */
 const PAIRS_MAX = 1_000_000;
 
@@ -58,9 +62,10 @@ function linesOf(text: string): string[] {
 }
 
 /**
- * For each line of `base`, its index in `lines`, or -1 if it was changed or removed. If matching the whole texts would
- * exceed `PAIRS_MAX`, they are first split at the lines that occur exactly once in each. A part that is still too
- * expensive counts as changed from its first difference to its last.
+ * For each line of the original text `base`, returns its index in the edited text `lines`, or -1 if it was changed or
+ * removed. If matching the whole texts would compare more than `PAIRS_MAX` pairs of equal lines, they are first split
+ * at the lines that occur exactly once in each. A part that is still too expensive counts as changed from its first
+ * difference to its last.
  */
 function placesIn(lines: readonly string[], base: readonly string[]): Int32Array {
   const places = new Int32Array(base.length).fill(-1);

@@ -11,8 +11,8 @@ export interface Counter {
 }
 
 /**
- * Returns the random name under which this process counts. It must be unique, because merging would lose increments if
- * two processes counted under one name.
+ * Returns the random name of this process's own entry in each `Counter`, the same on each call. The name must be
+ * unique, because merging would lose increments if two processes counted under one name.
  */
 const processName = drawnOnce();
 
@@ -28,8 +28,8 @@ export const counter = {
    *
    * `who` is the name of the entry to count in. The default is a random name for this process, whose updates of one key
    * run one after the other. Pass a name only if no other process uses it. Increments are lost if the update's read
-   * lacks the latest count under this name. With sloppy quorums that can happen during a network partition, so use a
-   * session there.
+   * lacks the latest count under this name. With sloppy quorums that can happen during a network partition, so update
+   * counters through `kv.session()`, whose reads always include its own earlier writes.
    */
   add(to: Counter | undefined, by: number, who: string = processName().slice(0, 13)): Counter {
     if (!Number.isSafeInteger(by)) throw new RangeError(`a counter counts whole numbers, not ${by}`);
@@ -37,7 +37,10 @@ export const counter = {
     return by >= 0 ? { up: counted(up, who, by), down } : { up, down: counted(down, who, -by) };
   },
 
-  /** Takes the higher value of each entry: commutative, associative, idempotent. */
+  /**
+   * Merges two versions of a counter, by taking the higher of each process's totals of increments and of decrements.
+   * This merge is commutative, associative and idempotent.
+   */
   merge(a: Counter, b: Counter): Counter {
     return { up: higher(a.up, b.up), down: higher(a.down, b.down) };
   },

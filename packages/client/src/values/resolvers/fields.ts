@@ -19,15 +19,17 @@ export type FieldRules<T> = {
 
 export interface FieldsOptions<T> {
   /**
-   * For each top-level field, a function that merges two of its values. It is used instead of `otherwise` if several
-   * siblings have changed the field, or may have. Each function should be commutative, associative and idempotent, like
-   * `Math.max` or a union. Even then, the merge as a whole need not be associative if a field without a function takes
-   * the newest value: the result can depend on which siblings were merged first (I76).
+   * For each top-level field, a function that merges two of its values. The function is called if several siblings have
+   * changed the field, or may have. For fields without a function, the option `otherwise` decides. Each function should
+   * be commutative, associative and idempotent, like `Math.max` or a union. Even then, the merge as a whole need not be
+   * associative if a field without a function takes the newest value: the result can depend on which siblings were
+   * merged first (I76).
    */
   readonly rules?: FieldRules<T>;
   /**
-   * What happens to a field in conflict that has no rule. `newest` (the default) takes the newest value, and the others
-   * are lost. `refuse` throws a ConflictError that names the fields, so that a person can resolve them.
+   * What happens to a field in conflict that has no function in the option `rules`. `newest` (the default) takes the
+   * newest value, and the others are lost. `refuse` throws a ConflictError that names the fields, so that a person can
+   * resolve them.
    */
   readonly otherwise?: "newest" | "refuse";
 }
@@ -85,8 +87,8 @@ export function fieldsResolver<T extends object>(options: FieldsOptions<T>): Res
         const fields = fieldsOf(value);
         return fields.has(field) ? [fields.get(field)] : [];
       });
-      // Skip the program's function if the field has no conflict and the merge has taken its value from one sibling,
-      // because then no other sibling has changed the field.
+      // Skip the program's function (`rule`) if the field has no conflict, and the merge has removed the field or taken
+      // its value from one sibling, because then no other sibling has changed the field.
       const isTaken = !merged.has(field) || values.some((value) => same(value, merged.get(field)));
       if (values.length === 0 || (within.length === 0 && isTaken)) continue;
       merged.set(
@@ -123,8 +125,8 @@ function newestAt({ kind, steps, candidates }: OpenPath): Held | undefined {
 
 /**
  * Returns the siblings whose values the program's function for a field must merge, the oldest first. `open` is the
- * first conflict in that field. If it is about the whole field, the result is the siblings that have its conflicting
- * values. Otherwise it is all siblings.
+ * first conflict in that field, if there is one. If it is about the field's whole value, and not about the order of a
+ * list, the result is the siblings that have its conflicting values. Otherwise it is all siblings.
  */
 function rivalsOf<T>(siblings: readonly Sibling<T>[], [open]: readonly OpenPath[]): Sibling<T>[] {
   const places =

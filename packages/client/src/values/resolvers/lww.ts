@@ -1,5 +1,6 @@
 /**
- * The resolver that keeps the newest value, and the warning to a program that uses it where the cluster keeps siblings.
+ * The resolver that keeps the newest value, and a warning for programs that use it on a bucket for which the cluster
+ * keeps siblings.
  */
 import { compareAge, type Sibling as StoredSibling } from "@kvorum/core/client";
 import { warn } from "#platform";
@@ -38,14 +39,17 @@ export class LwwAdvice {
    */
   constructor(readonly transport: Pick<Transport, "bucketConfig">) {}
 
-  /** Suppresses the warning for this bucket. */
+  /**
+   * Suppresses, for this bucket, the warning that it is read with last-write-wins although the cluster keeps siblings.
+   */
   waive(bucket: string): void {
     this.#asked.add(bucket);
   }
 
   /**
-   * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. If the
-   * request fails, it is repeated at the next read.
+   * Requests the bucket's settings in the background, once, and warns if the cluster keeps siblings for it. This method
+   * is called at each read with a last-write-wins resolver, which uses only the newest sibling. If the request fails,
+   * the next read repeats it.
    */
   check(bucket: string): void {
     if (this.#asked.has(bucket)) return;

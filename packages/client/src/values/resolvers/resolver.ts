@@ -5,10 +5,12 @@
 import type { Sibling } from "../../base/results/read-result.js";
 
 /**
- * Gets two or more siblings, always sorted by dot, and returns the value that replaces them. It must be deterministic:
- * if two clients resolved the same siblings to different values, the conflict would never end. `checkResolver` of
- * `@kvorum/client/testing` tests this. It must not modify the siblings. If it throws, nothing is written, and the
- * caller gets a {@link ResolverError} with the siblings; for {@link Undecided} it is a {@link ConflictError}.
+ * A function that merges a key's concurrent versions in the client. It gets two or more siblings, always sorted by dot,
+ * and returns the value that replaces them. It must be deterministic: if two clients resolved the same siblings to
+ * different values, the conflict would never end. `checkResolver` of `@kvorum/client/testing` tests this. A resolver
+ * must not modify the siblings. If it throws, nothing is written, and the caller gets a {@link ResolverError} with the
+ * siblings; if the resolver throws {@link Undecided} to leave the conflict to a person, the caller gets a
+ * {@link ConflictError}.
  */
 export type Resolver<T> = (siblings: readonly Sibling<T>[], ...history: History<T>[]) => T;
 
@@ -25,10 +27,16 @@ export interface History<T> {
   readonly ancestor: { readonly value: T } | undefined;
 }
 
-/** A resolver that works for values of any type, so that it can be the default for all buckets of a client. */
+/**
+ * A resolver (a function that merges siblings) that works for values of any type, so that it can be the default for all
+ * buckets of a client.
+ */
 export type AnyResolver = <T>(siblings: readonly Sibling<T>[], ...history: History<NoInfer<T>>[]) => T;
 
-/** Thrown by a resolver to leave the conflict to a person. */
+/**
+ * A resolver throws this instead of merging the siblings, to leave the conflict to a person. The read then rejects with
+ * a ConflictError that carries the siblings.
+ */
 export class Undecided extends Error {
   override readonly name = "Undecided";
 }

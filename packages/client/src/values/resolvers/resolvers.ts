@@ -12,7 +12,7 @@ import { Undecided, type AnyResolver, type Resolver } from "./resolver.js";
 import { threeWayResolver, type ThreeWayOptions } from "./three-way.js";
 import { union } from "./union.js";
 
-/** Types that `<` compares in the same way on all machines. */
+/** The types by which the resolver `max` can rank values. `<` compares them in the same way on all machines. */
 export type Ordered = number | bigint | string | Date;
 
 export const resolvers = {
@@ -22,7 +22,8 @@ export const resolvers = {
    * {@link ConflictError}, which has the conflicts in `paths` and the rest of the value in `merged`.
    *
    * Only values that are stored as JSON or text have change records. With `msgpack()` and other formats, rules do not
-   * apply, and every difference is a conflict, unless the writers created the key independently.
+   * apply, and every difference is a conflict. The exception is that writers who created the key independently may each
+   * have set different fields, which are then all kept.
    */
   threeWay(options: ThreeWayOptions = {}): AnyResolver {
     return threeWayResolver(options);
@@ -36,7 +37,10 @@ export const resolvers = {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => merge(a, b));
   },
 
-  /** Treats lists as sets: the result has every element of any sibling once. See {@link union}. */
+  /**
+   * Treats lists as sets: the result has every element of any sibling once, even one that another sibling has removed.
+   * `by` returns what identifies an element, by default the element itself. See {@link union}.
+   */
   union<E>(by?: (element: E) => unknown): Resolver<E[]> {
     return (siblings) => siblings.map(({ value }) => value).reduce((a, b) => union(a, b, by));
   },
@@ -58,7 +62,8 @@ export const resolvers = {
   },
 
   /**
-   * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: see {@link FieldsOptions}.
+   * Merges JSON objects as {@link threeWay} does, but resolves conflicts itself: with your function for the field, or
+   * by default by taking the newest value (see {@link FieldsOptions}).
    *
    * If it is not known which writer changed a field, the resolver has to guess. It keeps a field that only some
    * siblings have, and treats different values as a conflict. The client then warns, and lists those paths in `guessed`

@@ -12,8 +12,8 @@ import type { AnyResolver } from "./resolver.js";
 export interface ThreeWayOptions {
   /**
    * Merge rules for paths that several writers changed, such as `{ "/lines/*\/qty": "max" }`. They take precedence over
-   * the bucket's rules, which apply without being repeated here. Put the rules `sum` and `set` on the bucket instead
-   * (its option `merge`), because all writers must know them.
+   * the bucket's rules, which apply without being repeated here. Put the rules `sum` (for counters) and `set` (for
+   * lists that are sets) on the bucket instead (its option `merge`), because all writers must know them.
    */
   readonly rules?: MergeRules | undefined;
 }

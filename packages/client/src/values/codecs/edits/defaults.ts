@@ -33,10 +33,16 @@ export interface Default {
 /** The segments of a JSON Pointer from a merge rule, an index or a patch. */
 export type Pointer = readonly string[];
 
-/** Wildcards that, appended to a pointer, make it match every path below it. */
+/**
+ * As many wildcard segments (`*`) as JSON values may have levels. If they are appended to the segments of a JSON
+ * Pointer, it matches every path below the original one.
+ */
 export const ALL_BELOW: Pointer = /* @__PURE__ */ Array<string>(sharedLimits.jsonDepthMax).fill("*");
 
-/** Returns what a read would return if `stored` were stored, or undefined if the schema rejects it. */
+/**
+ * Runs the bucket's schema as a read would if `stored` were the stored value. Returns the schema's output, or undefined
+ * if the schema rejects the value.
+ */
 export type Show = (stored: unknown) => Steps<unknown>;
 
 export function defaultsIn(part: Part, at: Path = [], shownAt: Path = []): Default[] {
@@ -56,7 +62,11 @@ function isData(value: unknown): boolean {
   return !(value instanceof Frozen) && (!isObject(value) || Object.values(value).every(isData));
 }
 
-/** Whether one of `pointers` refers to the path `at` of `stored`, or to something inside the value at that path. */
+/**
+ * Whether one of `pointers` refers to the path `at` of `stored`, or to something inside the value at that path. The
+ * pointers come from merge rules, indexes or a patch. Their segments may be `*`, or select a list element by a field,
+ * as in `sku=pen`.
+ */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {
     const step = at[depth];
@@ -86,11 +96,13 @@ function hasId(element: unknown, name: string): boolean {
 }
 
 /**
- * Selects those `defaults` of `stored` that are still present in `result`, which is an edit of `stored`.
+ * `defaults` are the fields that a schema adds when `stored` is read, and `result` is what a write stores after editing
+ * that value. This selects the defaults whose paths have a value in `result`. The caller adds them to the old value
+ * from which the write's change record is computed, so that they do not count as changes by the writer.
  *
  * The default of a list element that the edit has removed is selected too, if a remaining element keeps its default for
  * the same field. The reason is that a concurrent writer stores the removed element with that default. If this writer's
- * record of the element lacked the default, the merge would not recognize which element was removed.
+ * change record had the element without the default, the merge would not recognize which element was removed.
  */
 export function keptIn(result: unknown, stored: unknown, defaults: readonly Default[]): Default[] {
   const known = new Map<unknown, Map<number | undefined, unknown>>();
@@ -112,10 +124,11 @@ export function keptIn(result: unknown, stored: unknown, defaults: readonly Defa
 }
 
 /**
- * Selects those of `defaults` that are real default values, and so may be stored. A schema cannot be asked for its
- * defaults, so each field is tested by running the schema (`show`) twice. With the field's value added to `stored`, the
- * output must have that same value, which rules out a field with a transform. With another value added, the output must
- * differ, which rules out a field that the schema computes.
+ * `defaults` are fields that a schema's output has, but `stored` lacks. This selects those that are real default
+ * values, and so may be stored. A schema cannot be asked for its defaults, so each field is tested by running the
+ * schema (`show`) twice. With the field's value added to `stored`, the output must have that same value, which rules
+ * out a field with a transform. With another value added, the output must differ, which rules out a field that the
+ * schema computes.
  */
 export function* storable(show: Show, stored: unknown, defaults: readonly Default[]): Steps<Default[]> {
   let found: Default[] = [];
@@ -129,7 +142,9 @@ export function* storable(show: Show, stored: unknown, defaults: readonly Defaul
   return found;
 }
 
-/** Returns a copy of `stored` with the defaults added, or `stored` itself if there are none. */
+/**
+ * Returns a copy of `stored` with each of a schema's `defaults` set at its path, or `stored` itself if there are none.
+ */
 export function withDefaults(stored: unknown, defaults: readonly Default[]): unknown {
   const values = defaults.map(({ at, value }) => [at, value] as const);
   return values.length === 0 ? stored : withValues(stored, values);

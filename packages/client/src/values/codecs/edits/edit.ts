@@ -12,15 +12,18 @@ type Changes = Rebuilt["changes"];
 type Edited = Checked & { readonly changes: Changes };
 
 /**
- * The most stored fields that `consumedFields` tests for whether the schema reads them. Each test costs a run of the
- * schema.
+ * A schema may read a stored field without outputting it, as when it renames the field. `consumedFields` finds such
+ * fields by running the schema without each one. To limit that cost, it tests at most this many field names.
  */
 const PROBES_MAX = 64;
 
 /**
- * Applies the program's changes to the stored value, and returns the result as an input for the schema. The changes are
- * the differences between what the program has read (`basis`) and the value that it writes (`next`).
- * @throws if the schema rejects the changes, or if a later read would not return them.
+ * Applies the program's changes to the stored value, and returns the result (`input`) together with the schema's output
+ * for it. The changes are the differences between the schema's output that the program has read (in `basis`) and the
+ * value that it writes (`next`). A schema cannot be run backwards, so this tries several guesses, and checks each by
+ * running the schema.
+ * @throws if no guess works, and the schema either rejects the first one, or ignores a change of a field that is only
+ * in its output and not in the stored value.
  */
 export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> {
   const resultOf = ({ value: input, hidden, changes }: Rebuilt, output: unknown): Edited => ({
@@ -34,9 +37,10 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   const output = yield* tried(() => form.check(plain.value));
   if (output !== undefined && lost(plain.changes, next, output).length === 0) return resultOf(plain, output);
 
-  // The schema's output may also lack one of the program's changes because the schema undoes it, as `trim` undoes an
-  // added space. The rebuilt input is then correct all the same. To recognize this case, run the schema on the
-  // program's own value too, and ignore the changes that vanish there as well.
+  // The schema has rejected the first guess at the value to store (`plain`), or its output lacks one of the program's
+  // changes. But the schema may simply undo that change, as `trim` undoes an added space, and the guess is then correct
+  // all the same. To recognize this case, run the schema on the program's own value `next` too, and ignore the changes
+  // that vanish there as well.
   const alone = yield* tried(() => form.check(next));
   const lostIn = (read: unknown): Changes => lost(lost(plain.changes, next, read), alone ?? next, read);
   const missing = output === undefined ? plain.changes : lostIn(output);
@@ -60,7 +64,9 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
 }
 
 /**
- * Returns those of the program's `changes` that are in the value `wanted`, but missing from the schema's output `read`.
+ * Returns those of the program's `changes` that a read would not show. `read` is the schema's output for a value that
+ * might be stored, and `wanted` is what it should be. A change counts as lost if `read` still has the old value at its
+ * path although `wanted` has another, or if `read` has a longer list there than `wanted`.
  */
 function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
   return changes.filter(({ path, old }) => {
@@ -72,9 +78,11 @@ function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
 }
 
 /**
- * Yields further guesses at how to store an edit, for a schema that changes the shape of a value, such as by renaming a
- * field. `consumed` are the stored fields that the schema reads but does not output, and `missing` the changes that the
- * first guess has lost. The guesses go from the one that keeps most of the stored value to the one that keeps none.
+ * Yields further guesses at how to store an edit, after the first guess has failed. That one applies each change at the
+ * same path of the stored value. The further guesses are for a schema that changes the shape of a value, such as by
+ * renaming a field. `consumed` are the stored fields that the schema reads but does not output, and `missing` the
+ * changes that the first guess has lost. The guesses go from the one that keeps most of the stored value to the one
+ * that keeps none.
  */
 function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator<Reshaping> {
   if (consumed.size > 0) yield* [{ consumed, rename: 0 }, { consumed, rename: 1 }, { consumed }];
@@ -84,8 +92,8 @@ function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator
 }
 
 /**
- * Finds the stored fields of changed objects that the schema reads but does not show, such as the old name of a renamed
- * field. Each is tested by removing it, and checking whether the schema's output changes.
+ * In the objects that the program has changed, finds the stored fields that the schema reads but does not output, such
+ * as the old name of a renamed field. Each is tested by removing it, and checking whether the schema's output changes.
  */
 function* consumedFields(form: Form, { roots: [root] }: Basis, { hidden }: Rebuilt): Steps<Set<string>> {
   const names = [...new Set([...hidden.values()].flatMap((each) => [...each.keys()]))];
@@ -107,7 +115,10 @@ function without(hidden: string, stored: unknown, shown: unknown): unknown {
   return fieldsFrom(names, (name) => without(hidden, stored[name], member(shown, name)));
 }
 
-/** Whether `read` preserves every part that is equal in `old` and `next`. */
+/**
+ * Whether `read` has the same value as `old` and `next` wherever those two agree. The parts in which they differ, such
+ * as the program's changes or a schema's random defaults, are ignored.
+ */
 function keepsRest(old: unknown, next: unknown, read: unknown): boolean {
   if (same(old, next)) return same(next, read);
   const steps = isList(next) ? [...next.keys()] : namesIn(next);

@@ -20,7 +20,8 @@ export function identityOf(element: unknown): string | undefined {
 
 /**
  * For each element of a schema's `output`, finds its index in the `input`. A schema may sort and filter a list, so
- * elements are matched by the fields that it has not converted.
+ * elements are matched by the fields that it has not converted. An element without a match gets undefined, except in
+ * lists of equal length, whose elements are then all matched by position.
  */
 export function placesInInput(input: List, output: List): Places {
   type Column = (element: unknown) => unknown;
@@ -87,8 +88,10 @@ class ListEdit {
   }
 
   /**
-   * Matches old and new elements by their equal fields, the most similar pairs first. A pair needs at least the
-   * fraction `least` of the old element's fields, where a value counts more the fewer elements have it.
+   * Matches old and new elements by their equal fields, the most similar pairs first. `olds` and `news` are indexes
+   * into the list before and after an edit. In a pair, the new element must share at least the fraction `least` of the
+   * old element's fields. The fields are weighted: a rare value counts more than a common one, and a string more than a
+   * number or a boolean.
    */
   pairSimilar(olds: readonly number[], news: readonly number[], least: number): void {
     const traits = new Map(olds.map((old) => [old, traitsOf(this.olds[old])]));
@@ -114,8 +117,9 @@ class ListEdit {
   }
 
   /**
-   * Matches the elements that are still unmatched by their position. A new element that follows the same neighbor as an
-   * unmatched old element is taken to be an edit of that old element.
+   * Uses positions to match the elements of an edited list that have no old element yet. Each run of such elements is
+   * compared with the run of unmatched old elements that follows the same neighbor. Similar elements in the two runs
+   * are matched first. If equally many then remain in both, they are matched in order, as edits in place.
    */
   pairInGaps(): void {
     const { places } = this;
@@ -127,8 +131,8 @@ class ListEdit {
       for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
       while (at < places.length && places[at] === undefined) news.push(at++);
       // `olds` and `news` are the unmatched elements after the same neighbor. If there are equally many, they were
-      // probably edited in place, so require more similarity before treating one as moved: an equal string is enough,
-      // but an equal boolean or number alone is usually not.
+      // probably edited in place, so require more similarity before matching two of them regardless of their position:
+      // an equal string is enough, but an equal boolean or number alone is usually not.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
       const left = olds.filter((old) => !this.#taken.has(old));
       const open = news.filter((each) => places[each] === undefined);
@@ -145,7 +149,8 @@ class ListEdit {
 }
 
 /**
- * The fields of an element, each as a text of its name and value, with a weight for how well it identifies the element.
+ * Returns the fields of a list element, each as a text of its name and value, with a weight for how well such a value
+ * identifies the element. They are used to find the most similar element in another version of the list.
  */
 function traitsOf(element: unknown): Map<string, number> {
   const weightOf = (value: unknown): number =>

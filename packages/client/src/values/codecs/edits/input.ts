@@ -13,7 +13,8 @@ import { fieldsFrom, hasFields, isList, member, namesIn, same } from "./trees.js
 
 /**
  * Returns the document's `latest` value, with the user's `input` put back at each path where `latest` still equals
- * `output`. `output` is what the schema made of that input, for example by trimming a space.
+ * `output`. `output` is what the schema made of that input, for example by trimming a space. An editor shows the
+ * result, so that the schema does not change a text while the user is typing it.
  */
 export function withInput(input: unknown, output: unknown, latest: unknown): unknown {
   if (input === undefined || same(input, output)) return latest;
@@ -21,7 +22,8 @@ export function withInput(input: unknown, output: unknown, latest: unknown): unk
   if (typeof input === "string" && typeof output === "string" && typeof latest === "string")
     return textWithInput(input, output, latest);
   if (!hasFields(input) || !hasFields(output) || !hasFields(latest)) return same(output, latest) ? input : latest;
-  // Also keep a field of the input that the schema drops, for example because it is empty.
+  // Go through the field names of `input` as well as those of `latest`, to keep a field that the user has entered but
+  // the schema drops, for example because it is empty.
   const fields = fieldsFrom(namesIn(latest, input), (name) =>
     withInput(member(input, name), member(output, name), member(latest, name)),
   );
@@ -44,8 +46,8 @@ function textWithInput(input: string, output: string, latest: string): string {
 
 function listWithInput(input: readonly unknown[], output: readonly unknown[], latest: readonly unknown[]): unknown[] {
   const sources = placesInInput(input, output);
-  // If nobody else has changed the list, keep the input's order and all its elements. The schema may have sorted it, or
-  // dropped a row that is still empty.
+  // If the `latest` list still equals the schema's `output`, nobody else has changed it, so keep the order and all
+  // elements of the user's `input`. The schema may have sorted the list, or dropped a row that is still empty.
   if (same(output, latest)) {
     const shownAt = new Map(sources.map((place, at) => [place, at]));
     return input.map((element, place) => {

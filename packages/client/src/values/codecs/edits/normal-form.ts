@@ -20,7 +20,10 @@ export interface Form {
 export interface Checked {
   /** The value that the program wrote. */
   readonly next: unknown;
-  /** The input for the schema: `next`, but with everything that the program left unchanged in its stored form. */
+  /**
+   * The input for the schema. It is `next`, the program's value, except that each part which the program has not
+   * changed since its read is as it was stored, before the schema converted it.
+   */
   readonly input: unknown;
   readonly output: unknown;
   /**
@@ -30,14 +33,18 @@ export interface Checked {
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
 
-/** A marker that takes the place of a trial read's result if the schema has rejected the value that was tried. */
+/**
+ * `normalForm` tests each value that it might store, by computing what a later read of it would return. This marker
+ * takes the place of that result if the schema or the codec rejects the value.
+ */
 const REFUSED = Symbol("refused");
 const ROUNDS = 3;
 
 /**
  * Returns the value to store for a write through a schema. It prefers the schema's output, but a later read runs the
- * schema again, and could convert that output a second time. So it tries mixtures of output and input until one reads
- * back as the output, and otherwise stores the input.
+ * schema again, and could convert that output a second time. So it tries a few mixtures of the schema's output and
+ * input, and returns the first for which such a read would give that same output. If none does, or if the output equals
+ * the program's value anyway, it returns the input.
  * @throws if a read would reject even the input.
  */
 export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
@@ -65,9 +72,13 @@ function isPlain(value: unknown): boolean {
 }
 
 /**
- * Builds the next value that `normalForm` tries to store. `reads` are what its earlier tries read back as. At each
- * path, the result has the schema's output if all those tries read back correctly there, and otherwise the schema's
- * input.
+ * Builds a candidate for the value that a write through a schema stores. A later read runs the schema on the stored
+ * value, and should get `output`, which is the schema's output for the write's `input`. `reads` are what such a read
+ * would get for each earlier candidate, or `REFUSED` if it would fail.
+ *
+ * At each path, the candidate takes `output` if all `reads` equal `output` there, and otherwise `input`. After a
+ * `REFUSED`, it takes `input` wherever both have a value. It also takes `input` wherever `output` equals the program's
+ * value `next`.
  */
 function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown[]): unknown {
   if (same(next, output) || (input === undefined && next !== undefined)) return input;
@@ -82,8 +93,8 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
       const set = member(next, name);
       if (stored === undefined || set === undefined || member(output, name) !== undefined) return below(name, name);
       // The program has set a field that the schema drops from its output. The program may choose among the values that
-      // the stored siblings have for it, but may not set a new one. Otherwise a request's body could set fields that
-      // the schema is meant to strip from it.
+      // the stored siblings have for that field, but any other value is ignored. Otherwise a program that writes the
+      // body of an HTTP request would let its sender set fields that the schema is meant to strip.
       return stored.find((each) => printOf(each) === printOf(set)) ?? stored[0];
     });
   }
@@ -97,8 +108,9 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
 }
 
 /**
- * Whether `read` equals `output`, ignoring random defaults. Those are the parts in which `output` differs from `again`,
- * a second output for the same input.
+ * Whether `read`, what a later read would return, equals `output`, the schema's output for the written value, ignoring
+ * the schema's random defaults. Those are the parts in which `output` differs from `again`, a second output for the
+ * same input.
  */
 function agrees(read: unknown, output: unknown, again: unknown): boolean {
   if (same(output, again)) return same(read, output);

@@ -6,7 +6,10 @@ import { isBytes } from "../../../base/is-bytes.js";
 import { toRaw } from "../../../base/reactivity.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
-/** One call of a codec's `decode`: its schema, its input and its result. */
+/**
+ * One call of a codec's `decode`: its schema, its input and its result. A later write compares the program's value with
+ * that result, to find out what the program has changed.
+ */
 export interface Decoding {
   readonly schema: object;
   readonly bytes: Uint8Array;
@@ -36,8 +39,8 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
     const origin = { reading, parent, step };
     origins.set(part, origin);
     if (isList(part)) return part.map((each, at) => noted(each, origin, at));
-    // Copy a date as a `Date`, and not as the text that other special objects become below, because it may be a default
-    // value that a later write has to store.
+    // The next line snapshots objects such as a Map only as a text, for comparisons. Copy a date as a real `Date`
+    // instead, because it may be a default value that a later write has to store.
     if (part instanceof Date) return new Date(part);
     if (!hasFields(part)) return new Frozen(printOf(part));
     const copy = { ...part };
@@ -62,7 +65,10 @@ export function copyWithOrigins<T>(value: T): T {
   return withOriginOf(value, copy) as T;
 }
 
-/** Notes that `copy` came from the same read and path as `value`, if those are known, and returns `copy`. */
+/**
+ * Notes that `copy` came from the same read and path as `value`, if those are known, and returns `copy`. A write
+ * through a schema uses that to find the stored object which corresponds to `copy`.
+ */
 export function withOriginOf<T extends object>(value: unknown, copy: T): T {
   const origin = originOf(value);
   if (origin !== undefined) origins.set(copy, origin);

@@ -30,7 +30,10 @@ export interface ParsedPatch {
   readonly assigned: readonly (readonly [names: Pointer, inPatch: Path])[];
   /** The paths that the patch increments, adds elements to, or removes elements from. */
   readonly counted: readonly Pointer[];
-  /** The paths that the patch removes by setting them to `null`, which the program may have meant as a value. */
+  /**
+   * The paths that the patch removes by setting them to `null`, although the program may have meant to store `null`. It
+   * is empty if the program has explicitly asked for a JSON Merge Patch.
+   */
   readonly nulls: readonly Pointer[];
   /** Applies an encoded patch to an encoded value. Undefined if the patch does not fit the value. */
   apply(patch: Uint8Array, value: Uint8Array): Uint8Array | undefined;
@@ -43,8 +46,9 @@ export interface Patchable {
    */
   readonly patch: Uint8Array;
   /**
-   * Throws if a read of the `patched` value would not return the patch's changes. `shown` is the schema's output for
-   * that value.
+   * Checks the result of the patch, `patched`, against `shown`, the schema's output for it. Throws if the patch sets a
+   * field that the schema computes anyway, or if a `null` that could be stored removes a field, which then gets its
+   * default. It also remembers the value that the patch started from, for the write's change record.
    */
   check(patched: Uint8Array, shown: unknown): void | Promise<void>;
 }
@@ -55,7 +59,10 @@ export interface Patchable {
  */
 const PROBES_MAX = 64;
 
-/** For an error message: the source text of a patch that stores `null` at this path. */
+/**
+ * Returns the source text of a patch that stores `null` at the path `names`. Error messages suggest it, because in a
+ * plain merge patch `null` removes the field.
+ */
 export function patchStoringNull(names: Pointer): string {
   const pointer = names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join("");
   return `{ set: { ${JSON.stringify(pointer)}: null } }`;
@@ -113,9 +120,9 @@ export class PatchStart {
   }
 
   /**
-   * Adds the schema's defaults for the missing values that the patch increments, adds to, or sets something inside of.
-   * It handles the paths that have `depth` segments. A schema reveals defaults only for a valid document, so it is run
-   * on the patch's result with those values removed.
+   * Adds the schema's defaults for the missing values that the patch increments, adds to, or sets something inside of,
+   * so that an increment, for example, starts from the default. One call handles the paths that have `depth` segments.
+   * A schema reveals defaults only for a valid document, so it is run on the patch's result with those values removed.
    */
   *#fillChanged(depth: number): Steps<void> {
     const { assigned, counted } = this.patch;
@@ -130,15 +137,16 @@ export class PatchStart {
       return (inPatch === undefined ? valueAt(this.#start, at) : valueAt(this.#body, inPatch)) === undefined;
     });
     if (result === undefined || missing.length === 0 || (yield* this.#fillFrom(result, missing))) return;
-    // The schema has rejected the result without all the missing values, so at least one of them is required and has no
-    // default. Try each missing value on its own, to find the defaults of the others.
+    // The schema has rejected the patch's result with all `missing` paths removed, probably because one of them is
+    // required and has no default. Try removing each path on its own, to find the defaults of the others.
     for (const at of missing.length > 1 ? missing.slice(0, PROBES_MAX) : [])
       yield* this.#fillFrom(this.#result(), [at]);
   }
 
   /**
-   * Runs the schema on `result` without the paths `missing`, and adds the defaults that it gives them. Returns false if
-   * the schema rejects that value.
+   * Finds the schema's defaults for the paths `missing`, by running the schema on `result`, the patched value, with
+   * those paths removed. It adds these defaults to the value that the patch is applied to, or to the patch itself
+   * (`#fill`). Returns false if the schema rejects the value without those paths.
    */
   *#fillFrom(result: unknown, missing: readonly Path[]): Steps<boolean> {
     const { show } = this.starts;
@@ -154,16 +162,17 @@ export class PatchStart {
   }
 
   /**
-   * Adds each default to the value that the patch starts from. If the patch assigns that path, and so would overwrite
-   * it, the default is added to the patch instead.
+   * Adds each of the schema's `defaults` to the old value that the patch is applied to (`#start`). If the patch assigns
+   * the default's path or one above it, and so would overwrite the default, the default is added to the patch instead.
    */
   #fill(result: unknown, defaults: readonly Default[]): void {
     const sets = this.patch.counted.map((names) => placeOf(result, names));
     const ofBody: [Path, unknown][] = [];
     const ofStart: [Path, unknown][] = [];
     for (const { at, value } of defaults) {
-      // Skip defaults inside the elements of a list that the patch adds to or removes from, as a set. Such elements are
-      // identified by their content, so an added field would turn them into different elements.
+      // Skip defaults inside the elements of a list on which the patch has an `add` or a `remove`, which treat the list
+      // as a set. Such elements are identified by their content, so an added field would turn them into different
+      // elements.
       if (sets.some((set) => isInside(at, set))) continue;
       const inPatch = this.#inPatch(result, at);
       if (inPatch === undefined) ofStart.push([at, value]);
@@ -174,8 +183,8 @@ export class PatchStart {
   }
 
   /**
-   * If the patch assigns the path `at`, or a value that contains it, returns the corresponding path within the patch
-   * itself.
+   * `at` is a path in `result`, the patched value. If the patch assigns that path or one above it, this returns where
+   * the value for `at` is in the patch's own JSON. Otherwise it returns undefined.
    */
   #inPatch(result: unknown, at: Path): Path | undefined {
     for (const [names, inPatch] of this.patch.assigned.toReversed()) {
@@ -186,8 +195,8 @@ export class PatchStart {
   }
 
   /**
-   * Applies the patch to the old value (`#start`), both with the defaults that were added to them so far. Undefined if
-   * the patch does not fit that value.
+   * Applies the patch to the old value (`#start`), both with the schema's defaults that were added to them so far, and
+   * returns the decoded result. Undefined if the patch does not fit that value.
    */
   #result(): unknown {
     const bytes = this.patch.apply(this.#encoded(this.#body), this.#encoded(this.#start));

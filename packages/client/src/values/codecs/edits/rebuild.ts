@@ -7,7 +7,10 @@ import { identityOf, placesBeforeEdit, placesInInput, type Places } from "./elem
 import { originOf, type Origin, type Decoding } from "./origins.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, type Fields, type Path } from "./trees.js";
 
-/** A part of a value, both as it is stored and as the schema shows it to the program. */
+/**
+ * A part of a value in two forms: as it is `stored`, and as it is `shown` to the program, that is, in the schema's
+ * output, which may have defaults, conversions and fewer fields.
+ */
 export class Part {
   #places: Places | undefined;
   #children: Map<string | number, Part> | undefined;
@@ -26,7 +29,7 @@ export class Part {
     return (this.#places ??= isList(stored) && isList(shown) ? placesInInput(stored, shown) : []);
   }
 
-  /** The names of the stored fields that the schema does not show to the program. */
+  /** The names of the stored fields that the schema drops from its output, so that the program never sees them. */
   get hidden(): string[] {
     return namesIn(this.stored).filter((name) => member(this.shown, name) === undefined);
   }
@@ -54,15 +57,20 @@ export interface Basis {
    */
   readonly isUnmerged: boolean;
   /**
-   * Returns the one of `roots` whose bytes were decoded in `reading`. Undefined if `reading` decoded some other value.
-   * The fields that the schema has dropped from such a value must not be copied into the edited one.
+   * Returns the one of `roots`, the stored values that are being edited, whose bytes were decoded in `reading`. It
+   * tells a write where an object in the program's value came from. Undefined if `reading` decoded some other value,
+   * such as that of another key. The fields that the schema has dropped from such a value must not be copied into the
+   * edited one.
    */
   rootOf(reading: Decoding): Part | undefined;
 }
 
-/** One guess at how to store an edit, for a schema that changes the shape of a value. */
+/**
+ * One guess at how to map a program's edit back to the stored value, if the schema's output has another shape than its
+ * input, as with a renamed field. A schema cannot be run backwards, so each guess is checked by running it.
+ */
 export interface Reshaping {
-  /** Stored fields that the schema reads but does not show, such as the old name of a renamed field. */
+  /** Stored fields that the schema reads but does not output, such as the old name of a renamed field. */
   readonly consumed?: ReadonlySet<string>;
   /**
    * If the program has changed a field that the schema has probably renamed, selects the stored field among `consumed`
@@ -78,12 +86,15 @@ export interface Reshaping {
 }
 
 /**
- * The stored value of `basis` with the changes applied that lead to the program's value `next`. The result is `value`.
+ * Applies a program's changes to the stored value in `basis`, and has the result in `value`. The changes are the
+ * differences between the schema's output that the program has read, and the value `next` that it writes. Everything
+ * else stays as it is stored, including fields that the schema drops from its output.
  */
 export class Rebuilt {
   readonly value: unknown;
   /**
-   * Each scalar or list that the program has changed, with its path in the program's value, and the old value there.
+   * Each part that the program has changed, except objects that are compared field by field, with its path in the
+   * program's value, and the old value there.
    */
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
   /**
@@ -175,7 +186,8 @@ export class Rebuilt {
     });
     const [first] = parts;
     if (first === undefined || first.places.includes(undefined)) return list;
-    // Stored elements that the schema filters out stay at their positions.
+    // The program has never seen the stored elements that the schema filters out of its output. Keep them at their
+    // positions, and fill the other positions with the program's elements.
     const shown = new Set(first.places);
     let used = 0;
     const start = (first.stored as unknown[]).flatMap((each, at) =>
@@ -190,8 +202,10 @@ export class Rebuilt {
   }
 
   /**
-   * Finds the stored object that `next` is a copy of, if the program has moved it, like a card to another column. It
-   * must have the same ID and the same field names.
+   * Finds the stored object that `next` is a copy of, if the program has moved it, like a card to another column. The
+   * result lets the moved object keep its stored fields that the schema drops. Both objects must have the same ID (a
+   * field such as `id`) and the same field names, and no other object may. `here` is what was at the new path before:
+   * if that is an object, `next` counts as an edit of it instead, and the result is undefined.
    */
   #movedTo(here: readonly Part[], next: unknown): Part | undefined {
     const keyOf = (value: unknown): string => printOf([identityOf(value), namesIn(value).sort()]);

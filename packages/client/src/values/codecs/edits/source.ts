@@ -11,8 +11,8 @@ import { hasFields, isList, printOf, same } from "./trees.js";
 
 export interface Source {
   /**
-   * The stored value that the program has edited. Undefined if it read siblings that could not be merged into one
-   * stored value.
+   * The stored value that the program has edited. Undefined if there is no single such value, as when the program has
+   * read siblings that could not be merged.
    */
   readonly bytes: Uint8Array | undefined;
   /**
@@ -27,11 +27,16 @@ export interface Source {
   readonly earlier?: readonly Decoding[] | undefined;
   /** The stored siblings from which a resolver or a user may have taken parts, newest first. */
   readonly siblings?: readonly Uint8Array[] | undefined;
-  /** True if `bytes` is not the value that the program has read, but a newer value of the key. */
+  /**
+   * True if `bytes` is not the value that the program has read, but a newer value of the key. That happens if this
+   * process does not remember the program's read, and has read the key again. A difference from `bytes` may then be
+   * another writer's change.
+   */
   readonly isLater?: boolean;
   /**
-   * Returns the paths that the bucket's merge rules and indexes name. It is called only if the stored value lacks a
-   * field for which the schema has a default.
+   * Returns the paths that the bucket's merge rules and indexes name. A write must store the schema's defaults at those
+   * paths, because the nodes do not know the defaults. This costs a request, so it is called only if a value lacks a
+   * field that the schema adds.
    */
   readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }
@@ -53,9 +58,10 @@ export function earlierThan(value: unknown, source: Source | undefined): Source[
 }
 
 /**
- * Pairs each stored value in the source with the schema's output for it, as the program has read it. `next` is the
- * value that the program writes. Undefined if the schema rejects all the stored values: the program has then seen none
- * of them, and its write replaces them.
+ * Prepares a write that edits the stored values in a `Source`. It pairs each of them with the schema's output for it,
+ * as the program has read it, so that the program's changes can be found by comparison. `next` is the value that the
+ * program writes. Undefined if the schema rejects all the stored values: the program has then seen none of them, and
+ * its write replaces them.
  */
 export function* basisOf(
   { bytes, value, earlier = [], siblings = [] }: Source,
@@ -87,8 +93,8 @@ export function* basisOf(
 }
 
 /**
- * Guesses which of several results of decoding the same bytes the program has edited. It is the one that has the most
- * leaf values in common with the program's new value `next`.
+ * Guesses which of several results of decoding the same bytes the program has edited. They differ if the schema has
+ * random defaults. The guess is the result that has the most leaf values in common with the program's new value `next`.
  */
 function likeliest(readings: readonly Decoding[], next: unknown): Decoding {
   const leavesOf = (value: unknown): string[] =>

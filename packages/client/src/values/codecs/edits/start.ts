@@ -12,12 +12,19 @@ import { waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
 import { varyingAmong } from "./varying.js";
 
-/** A stored value and the schema's output for it, both without the fields in which they are equal. */
+/**
+ * A stored value, and the form of it that a program has edited, after migration and with the schema's defaults. Both
+ * are without the fields in which they are equal. A write sends this, so that the difference does not count as a change
+ * by the writer.
+ */
 type Difference = readonly [stored: unknown, shown: unknown];
 
 interface Start {
   readonly difference: Difference;
-  /** The encoded `difference`, as a write request carries it. */
+  /**
+   * The encoded `difference` between the stored value and the form that the program has edited, as a write request
+   * carries it.
+   */
   readonly bytes: Uint8Array;
 }
 
@@ -63,16 +70,18 @@ export class Starts {
   ) {}
 
   /**
-   * Returns the stored value of `part`, with those of the schema's defaults added that a write must store ({@link
-   * toStore}).
+   * Returns the stored value of `part`, with those of the schema's defaults added that a write must store: the ones
+   * that differ on each run of the schema, and the ones at the paths that `pointers` or `how.more` name
+   * ({@link toStore}).
    */
   *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
     return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
   }
 
   /**
-   * Selects the missing defaults that a write must store. Those are the ones that differ on each run of the schema, and
-   * the ones that a merge rule or an index names, since the cluster has no schema to compute them.
+   * Among the defaults that the schema adds to the stored value of `part`, selects those that a write must store. They
+   * are the ones that differ on each run of the schema, the ones at the paths in `more`, and the ones that a merge rule
+   * or an index names (`pointers`), since the nodes cannot run the schema to compute them.
    */
   *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
     const { stored } = part;
@@ -90,7 +99,8 @@ export class Starts {
 
   /**
    * Whether an edit of this value starts from something other than what is stored, because a migration or the schema
-   * has changed it. That difference must then be remembered, so that it does not count as a change by the writer.
+   * has changed it, either now or in an earlier update that shares the same write. That difference must then be
+   * remembered, so that it does not count as a change by the writer.
    */
   isDerived({ bytes, part, isMigrated }: Shown): boolean {
     return isMigrated || !same(part.stored, part.shown) || starts.has(bytes);
@@ -98,9 +108,9 @@ export class Starts {
 
   /**
    * Remembers the value that an edit started from, so that the write's change record can be computed from it. The edit
-   * has turned `old` into `result`, which is encoded as `written`. It counts as starting from the stored value plus
-   * those of the schema's defaults that `result` stores. Pass `from` if some defaults were added to the stored value
-   * already.
+   * has turned `old` into `result`, which is encoded as `written`. The edit counts as starting from the stored value
+   * plus those of the schema's defaults that `result` stores, so that these defaults do not count as changes by the
+   * writer. Pass `from` if some defaults were added to the stored value already.
    */
   *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
     const part = from === old.part.stored ? old.part : new Part(from, old.part.shown);
@@ -114,8 +124,9 @@ export class Starts {
     // stored one.
     const earlier = starts.get(bytes);
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
-    // A migration may keep an old field, which the schema then drops from its output. Leave that field out of the value
-    // that the edit started from, so that the new field which replaces it still counts as derived from it.
+    // A migration may copy an old field to a new name and leave the old one in place, which the schema then drops from
+    // its output. Leave the old field out of the value that the edit started from. The remembered difference then shows
+    // the old field as replaced, so that a merge still treats the new field as derived from it.
     const hidden = isMigrated ? part.hidden : [];
     const isShown = (name: string): boolean => !hidden.includes(name);
     const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;

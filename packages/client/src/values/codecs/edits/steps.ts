@@ -5,7 +5,10 @@
 
 export type Steps<T> = Generator<Promise<unknown>, T, unknown>;
 
-/** `yield* waited(x)` stands for `await x`. */
+/**
+ * In a generator that `run` drives, `yield* waited(x)` stands for `await x`, except that it continues synchronously if
+ * `x` is not a promise.
+ */
 export function* waited<T>(value: T | Promise<T>): Steps<T> {
   return value instanceof Promise ? ((yield value) as T) : value;
 }

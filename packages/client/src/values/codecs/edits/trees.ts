@@ -19,8 +19,8 @@ export class Digits {
 }
 
 /**
- * A snapshot of an object such as a Map, as text from `printOf`. It is taken when the value is read, because the
- * program may modify the object itself.
+ * A snapshot of an object such as a Map, as a canonical text from `printOf`. It is taken when a value is read, so that
+ * a later write can tell whether the program has modified the object in place.
  */
 export class Frozen {
   constructor(readonly print: string) {}
@@ -94,8 +94,8 @@ export function printOf(value: unknown): string {
 }
 
 /**
- * Replaces each {@link Digits} in a value with `numberOf(text)`. Only the objects and arrays that contain one are
- * copied.
+ * Replaces each {@link Digits}, a JSON number that is held as its stored text, in a value with `numberOf(text)`. Only
+ * the objects and arrays that contain one are copied.
  */
 export function withoutDigits(value: unknown, numberOf: (text: string) => unknown): unknown {
   if (value instanceof Digits) return numberOf(value.text);

@@ -8,23 +8,29 @@ import type { Steps } from "./steps.js";
 import { isObject, same, valueAt } from "./trees.js";
 
 /**
- * How many times the schema is run to see whether a default that was not seen before differs between runs. A default
- * that picks one of two values at random is then mistaken for a constant in only one of 65,536 processes.
+ * The most times that a schema is run to find out whether a field's default differs between runs, when that default is
+ * first seen. A default that picks one of two values at random is then mistaken for a constant with a probability of
+ * only 1 in 65,536.
  */
 const FIRST_RUNS = 16;
 const NAMES_MAX = 1000;
 /**
- * A numeric default of at least this size is taken for the current time, and is therefore stored: as seconds since the
- * epoch, this is the year 2001. A constant default that is so large is stored too, which does no harm.
+ * If a schema's default is a number from this size up to the largest safe integer, it is taken for the current time: as
+ * seconds since the epoch, this is the year 2001. A write stores such a default, or it would change on each read. A
+ * constant default that is so large is stored too, which does no harm.
  */
 const TIME_MIN = 1e9;
 
-/** For each schema, by field name: whether that field's default has ever differed between runs of the schema. */
+/**
+ * For each schema, by field name: whether that field's default has differed between runs of the schema, or looks like a
+ * time. A field that is in this cache needs at most one further run of the schema to test it.
+ */
 const known = new WeakMap<object, Recent<boolean>>();
 
 /**
  * Returns those of `defaults` that differ between runs of the schema, which it runs again to find out. `defaults` are
- * what one run has added to `stored`.
+ * what one run has added to `stored`. Defaults that look like a time count too. A write must store all these, or they
+ * would change on each read.
  */
 export function* varyingAmong(
   defaults: readonly Default[],
