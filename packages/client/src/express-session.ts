@@ -25,7 +25,11 @@ export class KvorumStore extends session.Store {
   readonly #store: PlainStore;
   readonly #prefix: string;
   readonly #ttl: Expiry;
-  /** The sessions that requests have loaded from the store, each with the expiry that its cookie had then. */
+  /**
+   * The sessions that requests have loaded from the store, each with the expiry that its cookie had then. `set` uses
+   * this to avoid recreating a session that was destroyed meanwhile, and to tell whether the request has changed the
+   * expiry.
+   */
   readonly #loaded = new WeakMap<SessionData, number | undefined>();
 
   constructor(options: KvorumStoreOptions) {
@@ -56,8 +60,8 @@ export class KvorumStore extends session.Store {
       const key = this.#prefix + id;
       const isLoaded = this.#loaded.has(data) && (data as Partial<session.Session>).id === id;
       const expires = expiryOf(data);
-      // This request has not changed the cookie's expiry. Keep the stored expiry, because other requests may have
-      // extended the session in the meantime.
+      // If this request has not changed the cookie's expiry since it loaded the session, keep the stored expiry,
+      // because other requests may have extended the session in the meantime.
       if (isLoaded && expires !== undefined && expires === this.#loaded.get(data)) {
         const stored = storedOf(data);
         return this.#store.write(key, (old) => old && { ...stored, ttl: old.ttl, expires: old.expires });
@@ -79,7 +83,7 @@ export class KvorumStore extends session.Store {
         const found = sessionIn(old);
         if (found === undefined) return old;
         // A program may pass a cookie that has only an expiry. Keep the stored max age, so that later requests still
-        // renew the session by it.
+        // extend the session by that duration.
         if (!hasMaxAge) cookie.originalMaxAge = found.cookie?.originalMaxAge;
         const draft = this.#draftOf({ ...found, cookie });
         return draft && { ...draft, isTouch: true };

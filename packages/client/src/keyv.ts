@@ -34,7 +34,7 @@ interface KeyvEntry {
 
 /**
  * A store for Keyv. Use it as `new Keyv(new KeyvKvorum({ client }))`. Each Keyv instance needs a store of its own,
- * because it sets the store's namespace. If several share one, the store rejects the writes whose namespace it cannot
+ * because it sets the store's namespace. If several share one, the store rejects the calls whose namespace it cannot
  * determine.
  *
  * Keyv 5 and 6 call the same methods with different meanings, and a project may have both. The store detects the
@@ -46,7 +46,7 @@ export class KeyvKvorum extends EventEmitter {
   readonly #store: PlainStore;
   readonly #separator: string;
   /**
-   * Keyv 5 offers `iterator()` only for stores whose `opts.dialect` it knows by name, so this store names one of those.
+   * Keyv 5 offers `iterator()` only for stores whose `opts.dialect` it knows by name, so this store claims to be etcd.
    */
   readonly #opts = { dialect: "etcd", url: "" };
   #version: 5 | 6 | undefined;
@@ -57,9 +57,9 @@ export class KeyvKvorum extends EventEmitter {
   #hasBareKeys: boolean | undefined;
   #namespace: string | undefined;
   /**
-   * Has the previous namespace from the moment when the property `namespace` is set until `opts` is read. Keyv 5 does
-   * these two steps when it is given a store, so the pair shows that a further Keyv instance now uses this store. The
-   * first step alone may only mean that the existing instance has changed its namespace.
+   * Is set when the property `namespace` is assigned, and cleared when `opts` is read. `from` is the previous
+   * namespace. Keyv 5 does these two steps when it is given a store, so the pair shows that a further Keyv instance now
+   * uses this store. The first step alone may only mean that the existing instance has changed its namespace.
    */
   #change: { readonly from: string | undefined } | undefined;
   /** How many Keyv instances use this store. */
@@ -96,8 +96,8 @@ export class KeyvKvorum extends EventEmitter {
     if (this.#change && ++this.#users > 1) this.#shared.add(this.#change.from).add(this.#namespace);
     this.#change = undefined;
     // Hide `setMany` from Keyv 5. If a store has that method, Keyv 5 skips its own hooks, and up to 5.5.0 also omits
-    // the namespace from the keys. Without the method it calls `set` for each key, which this store throttles as it
-    // does `setMany`.
+    // the namespace from the keys. Without the method, Keyv calls `set` for each key, and this store limits how many of
+    // those writes run at once, as it does for `setMany`.
     if (this.#version === 5) Object.assign(this, { setMany: undefined });
     return this.#opts;
   }
@@ -161,8 +161,9 @@ export class KeyvKvorum extends EventEmitter {
   }
 
   async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
-    // Only warn if the store is shared, instead of throwing as `clear` does. Keyv's own test suite iterates over a
-    // shared store through its newest Keyv instance, and the store has that instance's namespace.
+    // If Keyv instances with different namespaces share this store, it cannot tell which one is calling. Only warn of
+    // that, instead of throwing as `clear` does. Keyv's own test suite iterates over a shared store through its newest
+    // Keyv instance, and the store has that instance's namespace.
     if (this.#shared.size > 1) this.#refusals.warn("KVORUM_KEYV_SHARED");
     const hidden = this.#version === 6 ? this.#prefixOf(namespace).length : 0;
     for await (const [key, stored] of this.#entries(namespace)) {
@@ -185,8 +186,9 @@ export class KeyvKvorum extends EventEmitter {
   readonly #set = async ({ key, value, ttl, expires }: KeyvEntry): Promise<true> => {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
     const { name, namespace, isBare } = this.#placeOf(key);
-    // The keys of the namespace `a:b` begin with the prefix of the namespace `a`. So the values of such a nested
-    // namespace are tagged with it in their content type, as are those whose key has no prefix.
+    // The keys of the namespace `a:b` begin with the prefix of the namespace `a`, so a key alone does not always say
+    // which namespace it belongs to. The values of such a nested namespace therefore carry the namespace's name in
+    // their content type. So do values whose key has no namespace prefix (`isBare`).
     const isNested = namespace?.includes(this.#ownSeparator) === true;
     const draft = draftOf(value, ttlMs, isBare || isNested ? markOf(namespace) : "");
     const unlessTaken = (old: Stored | undefined): typeof draft => {

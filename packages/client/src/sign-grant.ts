@@ -25,7 +25,8 @@ export interface GrantOptions {
   /** Seconds until the grant expires, or a duration such as `"15m"`; at most a day. */
   readonly ttl: Duration;
   /**
-   * What the user may do. A request is allowed only if the token that the grant key belongs to also has the permission.
+   * What the user may do. The key that signs the grant belongs to an access token, and a request is allowed only if
+   * that token has the permission too.
    */
   readonly allow: readonly GrantEntry[];
   /** How often and how much the user may write. */
@@ -41,7 +42,8 @@ export interface GrantListOptions extends Omit<GrantOptions, "allow"> {
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
 /**
  * A grant of up to this many characters keeps the entries of `allow` as they were given, which is how their author will
- * want to read them. A longer one is shortened by combining entries into lists.
+ * want to read them. For a longer one, entries with the same permissions are combined into lists, if that makes the
+ * grant shorter.
  */
 const AS_GIVEN_CHARS_MAX = 3_000;
 
@@ -86,8 +88,9 @@ export async function signGrant(grantKey: string, options: GrantListOptions): Pr
 }
 
 /**
- * Returns fewer entries that allow the same requests, to make a grant shorter. All keys that have the same permissions
- * in the same buckets are listed in one entry, and likewise all prefixes (I1282).
+ * Regroups the entries of a grant's `allow`, which usually makes the grant shorter. The result allows the same
+ * requests. All keys that have the same permissions in the same buckets are listed in one entry, and likewise all
+ * prefixes (I1282).
  */
 function joinedEntries(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
   return (["keys", "prefixes"] as const).flatMap((field) => {

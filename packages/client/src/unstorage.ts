@@ -24,7 +24,8 @@ const contentType = "application/octet-stream";
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions> {
   const store = new PlainStore(options, "unstorage");
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
-  // unstorage passes undefined as the base when it means a whole mount, although its types say that it passes a string.
+  // `base` is the key prefix that unstorage asks to list or clear. For all keys of this driver, unstorage passes
+  // undefined, although its types say that it passes a string.
   const under = (base: string | undefined): string => prefix + (base ?? "");
   const get = async (key: string): Promise<Buffer | null> => {
     const found = await store.get(prefix + key);

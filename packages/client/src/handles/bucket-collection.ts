@@ -22,7 +22,7 @@ import type { WatchEvent, WatchOptions } from "../calls/watch.js";
 
 /**
  * The calls on one item of a collection. Each works like the method of `Bucket` with the same name, but takes a sort
- * key.
+ * key, which identifies the item among all those that are stored under the collection's key.
  */
 export interface ItemCalls<Sort, T, Found, In = never> {
   get(sort: Sort, options: ResolveOptions<T> & { readonly resolve: Resolver<T> }): Promise<Resolved<T> | undefined>;
@@ -40,8 +40,8 @@ export interface ItemCalls<Sort, T, Found, In = never> {
 }
 
 /**
- * The items under one key of an ordered bucket. Get it with `bucket.collection(key)`, which sends no request. Each item
- * has its own versions, context and expiry.
+ * A collection: the items that an ordered bucket stores under one key, each with a different sort key. Get a collection
+ * with `bucket.collection(key)`, which sends no request. Each item has its own versions, context and expiry.
  */
 export interface Collection<T, Found = Resolved<T>, In = never>
   extends ItemCalls<string, T, Found, In>, ItemChanges<Found> {
@@ -49,7 +49,8 @@ export interface Collection<T, Found = Resolved<T>, In = never>
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. The list is not a
    * snapshot: an item that is written meanwhile may or may not appear. Items on which the codec or the resolver fails
-   * are reported at the end: see `onUnreadable`.
+   * are skipped. They are passed to the option `onUnreadable`, or without that option, reported by an error at the end
+   * of the list.
    */
   range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): Listing<Sorted<Resolved<T>> & WithCursor>;
   range(options?: RangeOptions<T>): Listing<Sorted<Found> & WithCursor>;

@@ -63,7 +63,8 @@ import { subscribeTo, unsubscribeFrom, type ChangeHandler, type SubscribeOptions
 import { watchOf, type WatchEvent, type WatchOptions } from "../calls/watch.js";
 
 /**
- * `putMany` sends its values in batches only if it has at least this many. Fewer gain nothing from sharing messages.
+ * `putMany` combines the puts of several entries into one request only if it is given at least this many entries. Fewer
+ * entries gain nothing from sharing requests.
  */
 const GROUP_MIN = 16;
 
@@ -98,7 +99,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Reads a key. Returns undefined if it has no value.
+   * Reads a key, and returns undefined if it has no value. Concurrent versions are merged by the resolver, a function
+   * from the options of the call, the bucket or the client. Without a resolver, the result lists the siblings.
    * @throws ConflictError if the key has several versions and the resolver leaves the choice to a person; also
    * QuorumNotMetError, TimeoutError, …
    */
@@ -127,7 +129,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     }
   }
 
-  /** Returns all current versions without calling the resolver; undefined if the key has no value. */
+  /**
+   * Returns all current versions (siblings) of a key, without merging them, even if the bucket has a resolver to do so.
+   * Returns undefined if the key has no value.
+   */
   async getSiblings(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Siblings<T> | undefined> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
@@ -155,8 +160,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Writes a value. It replaces the versions that `context` covers. Without a context it replaces this client's own
-   * earlier writes of the key, and nothing that others wrote; with a `context` of `undefined` or `null`, nothing at
-   * all. To change a value that depends on the old one, use `update`.
+   * earlier writes of the key, and nothing that others wrote. If the option `context` is present but `undefined` or
+   * `null`, as after a read that found no value, the write replaces nothing. To change a value that depends on the old
+   * one, use `update`.
    */
   async put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);
@@ -173,9 +179,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
    * Writes many keys. The result has one outcome for each entry, in the order of `entries`. An entry that fails does
    * not reject the whole call.
    *
-   * Like {@link getMany}, it limits how much is in flight at once. Small values of new keys are sent and written to
-   * disk in batches. The later entries of a long list start only when there is room, so await the result before you
-   * write their keys again. If you repeat the call with the same `idempotencyKey`, each entry takes effect once.
+   * Like {@link getMany}, it limits how much is in flight at once. If the list is long and repeats no key, small values
+   * of new keys are sent and written to disk in batches. The later entries of a long list start only when there is
+   * room, so await the result before you write their keys again. If you repeat the call with the same `idempotencyKey`,
+   * each entry takes effect once.
    */
   async putMany(
     entries: Iterable<Entry<T | In> | (Entry<T | In> & ItemKey)>,
@@ -183,8 +190,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   ): Promise<PutOutcome[]> {
     options = copyOfOptions("put", options);
     const all: (Entry<T | In> & ItemKey)[] = [...entries];
-    // Use batches only if all keys are different. Two writes of one key must keep their order, and only single puts
-    // guarantee that.
+    // Allow several puts to be combined into one request only if all keys are different. Two writes of one key must
+    // keep their order, which only separate requests guarantee.
     const paced = this.#paced({
       isWorthwhile:
         all.length >= GROUP_MIN &&
@@ -206,9 +213,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Deletes the versions that `context` covers. Without a context, it deletes those that a quorum read sees now. A
-   * value that another client writes concurrently remains. It accepts the options of `put` too, so that you can pass
-   * the same object to both.
+   * Deletes the versions that `context` covers. Without a context, it deletes those that a quorum read sees now. If the
+   * option `context` is present but `undefined` or `null`, as after a read that found no value, it deletes no version.
+   * A value that another client writes concurrently remains. `delete` accepts the options of `put` too, so that you can
+   * pass the same object to both.
    *
    * In an ordered bucket, it deletes one item, and not the key's whole collection. To delete a Yjs document, use
    * `deleteDoc`.
@@ -219,8 +227,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
       if (options !== NO_OPTIONS) options = withPlainContext(taken("delete", options, key));
       if (options.context === null) {
         // A `context` of null says that the caller has seen no version, so no value may be deleted. The cluster would
-        // take an empty context for a missing one, and delete every version. So only read here, and send the delete
-        // only to purge a key that has no value.
+        // take an empty context for a missing one, and delete every version. So read the key instead. Send the delete
+        // only if the key has no value and the option `purge` is set, which erases the history of the key's earlier
+        // values.
         const { signal, timeout, sloppy } = options;
         const { siblings } = await this.#versions.read(key, { signal, timeout, sloppy });
         if (siblings.length > 0 || !("purge" in options && options.purge))
@@ -235,13 +244,13 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   /**
    * Reads the key, resolves its siblings, calls `change` with the value (undefined if there is none), and writes the
    * result with the context of the read. Updates of the same key by this process run one after the other, and those
-   * that are queued share one read and one write.
+   * that are queued with compatible options share one read and one write.
    *
    * The value keeps its expiry, unless `ttl` is given. The result has `expires` only if the expiry was kept; after a
    * new `ttl`, the next `get` reports it.
    *
-   * If `change` throws, the call rejects with that error and writes nothing. It rejects with a ConflictError if the key
-   * has several versions and no resolver merges them.
+   * If `change` throws, the call rejects with that error and writes nothing. The call rejects with a ConflictError if
+   * the key has several versions and no resolver merges them.
    */
   async update(
     key: Key,
@@ -262,9 +271,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Changes a JSON value in one request, and returns the new value. A replica merges the key's siblings by the bucket's
-   * merge rules, and applies the patch once, even if it is retried. A missing key counts as `{}`. The patch is either
-   * `{ set, increment, add, remove }`, or an object with the fields to set. With a schema, the client first reads the
-   * value, and validates the result that the patch would have.
+   * merge rules, and applies the patch once, even if the request is retried. A missing key counts as `{}`. The patch is
+   * either `{ set, increment, add, remove }`, or an object with the fields to set. With a schema, the client first
+   * reads the value, and validates the result that the patch would have.
    * @throws ConflictError if the siblings cannot be merged, ValidationError if the patch does not fit the rules or the
    * value.
    */
@@ -303,7 +312,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Lists all keys of the bucket in the cluster, in no particular order. A key that exists during the whole listing
-   * appears exactly once, also if it has many items.
+   * appears exactly once, even if an ordered bucket stores many items under it.
    */
   keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
     return keysOf(this.#transport, this.name, { timeout: this.#options.timeout, ...options });
@@ -311,7 +320,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Lists the keys like {@link keys}, each with what `get` would return. In an ordered bucket, it lists every item.
-   * Items on which the codec or the resolver fails are reported at the end: see `onUnreadable`.
+   * Items on which the codec or the resolver fails are skipped. They are passed to the option `onUnreadable`, or
+   * without that option, reported by an error at the end of the list.
    */
   entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): Listing<Listed<Resolved<T>> & WithCursor>;
   entries(options?: EntriesOptions<T>): Listing<Listed<Found> & WithCursor>;
@@ -337,8 +347,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Runs a worker of the subscription `name`, until `signal` aborts (docs/guide/subscriptions.md). The cluster stores
-   * how far the workers have got, and `handler` gets each key's last state, or its delete, at least once.
+   * Runs a worker of the subscription `name`, until `signal` aborts (docs/guide/subscriptions.md). The workers of one
+   * subscription divide the bucket's changes among themselves. The cluster stores how far the workers have got, and
+   * `handler` gets each key's last state, or its delete, at least once.
    * @throws KvorumError `subscription-ended` if no worker has run the subscription for as long as the option `keep`
    * says, and `not-found` if the subscription is deleted.
    */
@@ -357,7 +368,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     await subscribeTo(this.#sourceFor({ resolve: options.resolve }), name, handler as ChangeHandler<object>, options);
   }
 
-  /** Deletes a subscription with its backlog, if it exists. Its running workers fail. */
+  /**
+   * Deletes the subscription `name`, if it exists, together with its backlog of changes that no worker has handled yet.
+   * The `subscribe` calls that are running its workers reject.
+   */
   async unsubscribe(name: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("unsubscribe", options));
     await unsubscribeFrom(this.#transport, this.name, name, options);
@@ -368,29 +382,33 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
    * that {@link watch} would report with these options, or that happens in a bucket or collection in `also`. A result
    * that equals the previous one is skipped.
    *
-   * During an outage it yields the last result with an `error`, and retries. Any other error ends the loop, including
-   * one that `read` throws.
+   * During an outage it yields the last result with an `error`, and retries. It does the same for a few other errors
+   * that may go away, such as `unauthorized` if the client can get a new token. Any other error ends the loop,
+   * including one that `read` throws.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return liveOf(this.liveScope(), read, options);
   }
 
-  /** @internal Describes what a live query must watch for this bucket, or for the collection `key` in it. */
+  /**
+   * @internal Tells a live query, which repeats a read after each change, where to watch for changes: in this bucket,
+   * or only among the items under `key`.
+   */
   liveScope(key?: string): LiveScope {
     return { bucket: this.name, transport: this.#transport, key };
   }
 
   /**
-   * @internal An object that identifies the client. With it and the name, React's hooks recognize the same bucket even
-   * if the program opens it anew at each render.
+   * @internal An object that identifies the client: its `closed` signal, which all its buckets share. By this object
+   * and the bucket's name, React's hooks recognize the same bucket even if the program opens it anew at each render.
    */
   get owner(): object {
     return this.#closed;
   }
 
   /**
-   * Returns the collection of `key`: its items, sorted by their sort keys. The bucket must be ordered: see the option
-   * `ordered`.
+   * Returns the collection of `key`: the items that are stored under that key, each with a different sort key, by which
+   * they are ordered. Only an ordered bucket has sort keys: see the option `ordered` of `kv.bucket`.
    */
   collection(key: string): Collection<T, Found, In> {
     const range = (options: RangeOptions<T> = {}): Listing<unknown> => listing(this.#range(key, options));
@@ -434,7 +452,10 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     };
   }
 
-  /** The same bucket over a transport that limits how many calls of one batch run at once. */
+  /**
+   * Returns a copy of this bucket object for one bulk call, such as `getMany`. Its transport delays reads and puts to
+   * limit the bytes in flight. `group` says whether several puts may be combined into one request.
+   */
   #paced(group?: PutGroup): Bucket<T, Found, In> {
     return new Bucket<T, Found, In>(
       this.name,

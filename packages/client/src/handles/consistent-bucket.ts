@@ -62,9 +62,9 @@ const NO_BYTES = new Uint8Array();
 /**
  * A strongly consistent bucket with typed values. Create it with `kv.consistentBucket(name, …)`.
  *
- * Every call needs a majority of the key's replicas, and otherwise rejects with a QuorumNotMetError. If a write rejects
- * with the `effect` "unknown", it takes effect once or never. `In` is what writes accept besides `T`: the input type of
- * a schema.
+ * Every read and write needs a majority of the key's replicas, and otherwise rejects, usually with a QuorumNotMetError.
+ * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes accept besides
+ * `T`: the input type of a schema.
  */
 export class ConsistentBucket<T, In = never, Index extends string = string> {
   static {
@@ -172,8 +172,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
    * meanwhile. Otherwise it reads and calls `change` again, until it succeeds or times out, so `change` should have no
    * side effects. If `change` throws, the call rejects with that error and writes nothing.
    *
-   * The value keeps its expiry, unless `ttl` is given. Updates of the same key that are queued in this client share one
-   * read and one write.
+   * The value keeps its expiry, unless `ttl` is given. Updates of the same key that are queued in this client with
+   * compatible options share one read and one write.
    */
   update(
     key: Key,
@@ -199,7 +199,8 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
    * is either `{ set, increment, add, remove }`, or an object with the fields to set.
    *
    * Concurrent patches never have to be retried because of each other, so this is the fastest way to count. With a
-   * schema, it runs like `update`, so that the new value is validated first.
+   * schema, that advantage is lost: the client first reads the value and validates the patch's result, and normally
+   * writes that result as `update` does.
    * @throws ConditionFailedError if `ifVersion` does not hold, ValidationError if the patch does not fit the value.
    */
   patch(
@@ -250,7 +251,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /**
    * Lists all keys of the bucket, in no particular order. A key that exists during the whole listing appears exactly
-   * once, also if it has many items.
+   * once, even if an ordered bucket stores many items under it.
    */
   async *keys(options: KeysOptions = {}): AsyncGenerator<string, void, undefined> {
     yield* keysOf(this.registers.transport, this.name, await this.registers.listing("keys", options));
@@ -272,9 +273,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Lists the JSON values that match in one of the bucket's secondary indexes, like `Documents.find`. It shows each
-   * write that was acknowledged before it began. It is not a snapshot, so you cannot use it to keep a field unique: use
-   * a transaction for that.
+   * Lists the JSON values that match in one of the bucket's secondary indexes, like `Documents.find`. The list shows
+   * each write that was acknowledged before the list began. It is not a snapshot, so you cannot use it to keep a field
+   * unique: use a transaction for that.
    */
   find(index: Index, options: ConsistentFindOptions<bigint> = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
@@ -353,7 +354,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     );
   }
 
-  /** Deletes a subscription with its backlog, if it exists. */
+  /**
+   * Deletes the subscription `name`, if it exists, together with its backlog of changes that no worker has handled yet.
+   */
   async unsubscribe(name: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("unsubscribe", options));
     await unsubscribeFrom(this.registers.transport, this.name, name, options);
@@ -367,8 +370,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * @internal Describes what a live query must watch for this bucket, or for the collection `key` in it. If the watch
-   * of a collection has to create the bucket, it makes the bucket ordered.
+   * @internal Tells a live query, which repeats a read after each change, where to watch for changes: in this bucket,
+   * or only among the items under `key`. The query calls `prepare` to make the bucket strongly consistent if it is not
+   * yet. With a `key`, that also makes the bucket ordered, because only an ordered bucket has several items under one
+   * key.
    */
   liveScope(key?: string, options?: LiveOptions): LiveScope {
     const isOfItems = key !== undefined;
@@ -377,7 +382,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     return { bucket: this.name, transport: this.registers.transport, key, prepare };
   }
 
-  /** @internal An object that identifies the client, for React's hooks. See `Bucket.owner`. */
+  /**
+   * @internal An object that identifies the client: its `closed` signal, which all its buckets share. By this object
+   * and the bucket's name, React's hooks recognize the same bucket even if the program opens it anew at each render.
+   */
   get owner(): object {
     return this.registers.transport.closed;
   }
@@ -393,12 +401,13 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
   }
 
   /**
-   * Returns the collection of `key`: its items, sorted by their sort keys. The bucket must be ordered: see the option
-   * `ordered` of `kv.consistentBucket`.
+   * Returns the collection of `key`: the items that are stored under that key, each with a different sort key, by which
+   * they are ordered. Only an ordered bucket has sort keys: see the option `ordered` of `kv.consistentBucket`.
    */
   collection(key: string): ConsistentCollection<T, In, Index> {
     const { registers } = this;
-    // A key that is undefined by mistake must not turn a search or a watch into one of the whole bucket.
+    // If a JavaScript program passes an undefined `key` by mistake, use the empty key instead. Otherwise a `find` or a
+    // `watch` of this collection would cover the whole bucket.
     const scope = { key: key ?? "" };
     return collectionOf<ConsistentCollection<T, In>>(this, key, {
       registers,
@@ -408,8 +417,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
         typeof first === "string"
           ? this.#count(first, scope.key, options)
           : this.#count(undefined, scope.key, first ?? {}),
-      // These replace the generic `watch`, `subscribe` and `live` of collections, because they must make the bucket
-      // ordered if they create it.
+      // These three methods replace the generic ones that `collectionOf` provides. A strongly consistent bucket is
+      // created at its first use, which may be one of these calls. The call must then create the bucket as an ordered
+      // one, because only those have collections.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
       subscribe: (name, handler, options) => this.#subscribe(name, handler, { ...options, ...scope }, true),
       live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),
@@ -437,7 +447,10 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     }
   }
 
-  /** The same bucket over a transport that limits how many calls of one batch run at once. */
+  /**
+   * Returns a copy of this bucket object for one bulk call, such as `getMany`. Its transport delays reads and puts to
+   * limit the bytes in flight.
+   */
   #paced(): ConsistentBucket<T, In> {
     const { name, transport, options, kinds } = this.registers;
     return new ConsistentBucket(new Registers(name, new PacedTransport(transport), options, kinds), this.#lines);

@@ -28,7 +28,7 @@ import type { Registers } from "../kinds/registers/registers.js";
 
 /**
  * The calls on one item of a collection. Each works like the method of `ConsistentBucket` with the same name, but takes
- * a sort key.
+ * a sort key, which identifies the item among all those that are stored under the collection's key.
  */
 export interface ConsistentItemCalls<Sort, T, In = never> {
   /** @internal */
@@ -50,29 +50,31 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
 }
 
 /**
- * The part of a collection that a transaction needs. If your program wraps a collection, the wrapper needs only these
- * methods.
+ * The part of a collection (the items under one key of an ordered bucket) that the methods of a transaction need. If
+ * your program passes them its own wrapper of a collection, the wrapper needs only these members.
  */
 export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;
   /**
-   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. It shows every write
-   * that was acknowledged before it began, but it is not a snapshot: an item that is written meanwhile may or may not
-   * appear.
+   * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would return. The list shows every
+   * write that was acknowledged before the list began, but it is not a snapshot: an item that is written meanwhile may
+   * or may not appear.
    */
   range(options?: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void>;
 }
 
 /**
- * The items under one key of an ordered, strongly consistent bucket. Get it with `bucket.collection(key)`, which sends
- * no request. Each item has its own version and expiry.
+ * A collection: the items that an ordered, strongly consistent bucket stores under one key, each with a different sort
+ * key. Get a collection with `bucket.collection(key)`, which sends no request. Each item has its own version and
+ * expiry.
  */
 export interface ConsistentCollection<T, In = never, Index extends string = string>
   extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
   range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
   /**
-   * Like `ConsistentBucket.find`, for an index with `local: true`. It lists only this collection's items, and asks only
-   * the replicas of its key.
+   * Lists this collection's items that match in a secondary index, like `ConsistentBucket.find`. The index must be
+   * declared with `local: true`, which indexes each collection separately. So the call asks only the replicas of the
+   * collection's key.
    */
   find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
   /** Counts the items that `range` would list, without fetching them. */

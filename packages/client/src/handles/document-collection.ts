@@ -30,7 +30,7 @@ import type {
 
 /**
  * The calls on one item of a collection. They work like those of `Documents`, but take the item's sort key (`Sort`)
- * instead of a key.
+ * instead of a key. The sort key identifies the item among all those that are stored under the collection's key.
  */
 export interface DocumentCalls<Sort, T, out Missing extends undefined = undefined, In = never> {
   get(sort: Sort, options?: ReadOptions): Promise<Document<T> | undefined>;
@@ -58,7 +58,8 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
 }
 
 /**
- * The documents under one key of an ordered bucket. Create it with `documents.collection(key)`, which sends no request.
+ * A collection: the documents that an ordered bucket stores under one key, each with a different sort key. Get a
+ * collection with `documents.collection(key)`, which sends no request.
  */
 export interface DocumentCollection<
   T,
@@ -68,16 +69,20 @@ export interface DocumentCollection<
 >
   extends DocumentCalls<string, T, Missing, In>, ItemChanges<Document<T>> {
   readonly key: string;
-  /** Lists documents in the order of their sort keys' UTF-8 bytes. The list is not a snapshot. */
+  /**
+   * Lists documents in the order of their sort keys' UTF-8 bytes. The list is not a snapshot: a document that is
+   * written meanwhile may or may not appear.
+   */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /**
-   * Like `Documents.find`, for an index with `local: true`. It lists only this collection's documents, and asks only
-   * the replicas of the collection's key.
+   * Lists this collection's documents that match in a secondary index, like `Documents.find`. The index must be
+   * declared with `local: true`, which indexes each collection separately. So the call asks only the replicas of the
+   * collection's key.
    */
   find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
   /**
-   * Opens an editor for the whole collection. The user's changes show at once, are saved in the background, and are
-   * merged with those of others.
+   * Opens an editor for the whole collection: an object that holds its documents for a user interface. The user's
+   * changes show in the editor at once, are saved in the background, and are merged with those of others.
    */
   editAll(options?: EditorOptions): ListEditor<T>;
   /** Counts the items that `range` would list, without fetching them. */

@@ -75,11 +75,12 @@ import { DocumentSteps } from "../kinds/documents/steps.js";
 import { DocumentRequests } from "../kinds/documents/update-requests.js";
 
 /**
- * The documents of a bucket. Create it with `kv.documents(name)`, which sends no request. Writes need the permission to
- * read too.
+ * The documents of a bucket. Create this object with `kv.documents(name)`, which sends no request. To write documents,
+ * the access token needs the permission to read them too.
  *
  * The type parameters after `T` are:
- * - `Missing`: what the function of `update` gets for a missing key. It is `never` if you set `initial`.
+ * - `Missing`: what the function of `update` gets for a missing key. It is `undefined`, or `never` if `kv.documents`
+ *   was given an `initial` value to use instead.
  * - `In`: what writes accept besides `T`, which is the input type of a schema.
  * - `Index`: the index names that `find` accepts.
  */
@@ -89,7 +90,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   readonly name: string;
-  /** @internal The same keys as a plain bucket, whose reads return siblings instead of merging them. */
+  /**
+   * @internal A plain bucket object for the same bucket, whose reads do not merge siblings. It carries out the calls
+   * that need no merge, such as `keys` and `delete`.
+   */
   readonly bucket: Bucket<T>;
   readonly #steps: DocumentSteps<T>;
   readonly #lines: UpdateLines;
@@ -104,7 +108,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   /**
    * Returns the document, or undefined if the key has no value. It never rejects because of a conflict. If the schema
-   * rejects the merged value, it returns the newest version that the schema accepts, with a conflict at the path `""`.
+   * rejects the merged value, it returns the newest version that the schema accepts, with a conflict at the path `""`,
+   * which stands for the whole document. If the schema accepts no version, the call rejects.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
     return this.#call("get", key, options, async ({ steps, key, deadline }, each) => {
@@ -116,15 +121,15 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
 
   /**
    * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of `initial`,
-   * or else undefined. If another write came first, `change` is called again, so it should have no side effects. If it
-   * throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry,
-   * unless `ttl` is given.
+   * or else undefined. If another write came first, `change` is called again, so it should have no side effects. If
+   * `change` throws on the current value, the call rejects with that error and writes nothing. The value keeps its
+   * expiry, unless `ttl` is given.
    *
    * This is not a lock. During a network partition each side accepts writes, which are merged later.
    *
-   * Updates of one key that are queued in this client share one write. The `context` that any but the last of them
-   * returns is valid only in this process. A write with that context rejects with a ConditionFailedError if it would
-   * undo one of the later updates.
+   * Updates of one key that are queued in this client may share one write, which stores only the result of the last
+   * one. The `context` that each of the others returns is then valid only in this process. A put with such a context
+   * keeps the changes of the later updates, or rejects with a ConditionFailedError if it conflicts with them.
    */
   update(
     key: Key,
@@ -159,9 +164,9 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Replaces the current value. With a `base` or a `context`, the put is a *save*: an edit of the value that was read.
-   * Only the differences are applied, and the changes of others stay. A save keeps the expiry, unless the call or
-   * `kv.documents` has a `ttl`.
+   * Replaces the current value. With the option `base` (the result of a read) or `context` (that read's causal
+   * context), the put is instead a *save*: an edit of the value that was read. Only the differences are applied, and
+   * the changes of others stay. A save keeps the expiry, unless the call or `kv.documents` has a `ttl`.
    *
    * Each read can be the starting point of only one save. That save takes effect once, even if you send it again. To
    * save a further edit of `value`, pass the result as the next `base`.
@@ -172,19 +177,21 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Applies a patch to the document on one of its replicas, and returns the result. The patch is either `{ increment,
-   * add, remove, set }` or an object with the fields to set. A missing key counts as `initial`, or else as `{}`.
+   * Applies a patch to the document on one of its replicas, and returns the result. The patch is either
+   * `{ increment, add, remove, set }` or an object with the fields to set. A missing key counts as the `initial` of
+   * `kv.documents`, or else as `{}`. With a schema, the client first validates the result, and normally writes that
+   * result itself, as `update` does.
    */
   patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
     return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
   }
 
   /**
-   * Resolves conflicts. `answers` maps the path of each conflict to the value to keep, which may be the one that is
-   * already shown. `undefined` removes what is at the path. Conflicts at other paths stay open.
+   * Resolves conflicts. `answers` maps the path of each conflict to the value to keep, which may be the one that a read
+   * already returns at that path. `undefined` removes what is at the path. Conflicts at other paths stay open.
    *
-   * If a delete conflicts with a concurrent change, `{ "": undefined }` deletes the document, and the result is
-   * undefined.
+   * If a delete conflicts with a concurrent change, that conflict is at the path `""`, which stands for the whole
+   * document. `{ "": undefined }` then deletes the document, and the result is undefined.
    * @throws ValidationError if a path has no conflict.
    */
   decide(key: Key, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
@@ -208,8 +215,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Sets the document's TTL in seconds from now (0 means that it never expires), and returns the document. A concurrent
-   * delete wins.
+   * Sets the document's TTL in seconds from now (0 means that it never expires), and returns the document, or undefined
+   * if the key has no value. A concurrent delete wins over a touch, so the document then stays deleted.
    */
   touch(
     key: Key,
@@ -232,7 +239,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return forEachKey([...keys], async (key) => ({ found: await paced.get(key, options) }));
   }
 
-  /** Writes many keys as `put` does, with results like those of {@link getMany}. */
+  /**
+   * Writes many keys as `put` does. The result has one outcome for each entry, in their order, and an entry that fails
+   * does not reject the whole call.
+   */
   async putMany(
     entries: Iterable<Entry<T | In> & ItemKey & BaseOption>,
     options: Omit<PutOptions, "context"> = {},
@@ -257,8 +267,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Lists all documents, in no particular order. Values that are not JSON, or that the schema rejects, are reported at
-   * the end: see `onUnreadable`.
+   * Lists all documents, in no particular order. Values that are not JSON, or that the schema rejects, are skipped.
+   * They are passed to the option `onUnreadable`, or without that option, reported by an error at the end of the list.
    */
   entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#entries(options));
@@ -272,11 +282,11 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Lists the documents whose merged value matches in a secondary index, which you declare with `kv.documents(name, {
-   * indexes })`. They come in the order of the index, and then by key and sort key. The list is not a snapshot. While
-   * the index is being built, each page is retried until its timeout.
-   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if
-   * the options don't suit the index.
+   * Lists the documents whose merged value matches in a secondary index, which you declare with
+   * `kv.documents(name, { indexes })`. They come in the order of the index, and then by key and sort key. The list is
+   * not a snapshot. While the index is being built, each page is retried until its timeout.
+   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the index is still being built after that
+   * timeout, ValidationError if the options don't suit the index.
    */
   find(index: Index, options: FindOptions<bigint> = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
@@ -288,7 +298,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Lists the documents that have conflicts, in no particular order. It reads each key that has concurrent versions.
+   * Lists the documents that have conflicts, in no particular order. It has to read each key that has concurrent
+   * versions, because only their merge shows whether a conflict remains.
    */
   async *conflicts(options: ListOptions & UnreadableOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
     checkOptions(taken("conflicts", options));
@@ -314,32 +325,43 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     yield* watchOf(this.#sourceFor(options), options);
   }
 
-  /** As {@link Bucket.subscribe}: runs a worker that gets every change, also those made while no worker ran. */
+  /**
+   * Runs a worker of the subscription `name`, like {@link Bucket.subscribe}. `handler` gets the latest state of each
+   * changed document at least once, even if the change was made while no worker ran.
+   */
   async subscribe(name: string, handler: ChangeHandler<Document<T>>, options: SubscribeOptions = {}): Promise<void> {
     checkOptions(taken("documents.subscribe", options));
     await subscribeTo(this.#sourceFor({}), name, handler, options);
   }
 
-  /** Deletes a subscription with its backlog, if it exists. */
+  /**
+   * Deletes the subscription `name`, if it exists, together with its backlog of changes that no worker has handled yet.
+   */
   unsubscribe(name: string, options: CallOptions = {}): Promise<void> {
     return this.bucket.unsubscribe(name, options);
   }
 
-  /** As {@link Bucket.live}: runs `read`, such as a `find`, again after each change. */
+  /**
+   * Runs a live query, like {@link Bucket.live}. It yields the result of `read`, such as that of a `find`, at once, and
+   * calls `read` again after changes in this bucket.
+   */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return this.bucket.live(read, options);
   }
 
   /**
-   * Opens an editor for a document. It saves the user's changes as they type, and merges in the changes of others
-   * (docs/guide/editors.md).
+   * Opens an editor: an object that holds a document's value for a user interface. The editor saves the user's changes
+   * as they type, and merges in the changes of others (docs/guide/editors.md).
    */
   edit(key: Key, options: EditorOptions = {}): Editor<T> {
     checkOptions(taken("documents.edit", options));
     return new Editor<T>(this.#steps, copyOfKey(key), options);
   }
 
-  /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
+  /**
+   * Returns the collection of `key`: the documents that are stored under that key, each with a different sort key, by
+   * which they are ordered. Only an ordered bucket has sort keys: see the option `ordered` of `kv.documents`.
+   */
   collection(key: string): DocumentCollection<T, Missing, In, Index> {
     return collectionOf<DocumentCollection<T, Missing, In>>(this, key, {
       edit: (sort, options) => this.edit(itemOf(key, sort), options),
@@ -348,7 +370,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
         return new ListEditor<T>(this.#steps, key, options);
       },
       range: (options = {}) => listing(this.#range(key, options)),
-      // A key that is undefined by mistake must not turn this into a search of the whole bucket.
+      // If a JavaScript program passes an undefined `key` by mistake, use the empty key instead. Otherwise `find` would
+      // search the whole bucket.
       find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),
       count: (first?: string | object, options: object = {}) =>
         typeof first === "string" ? this.#count(first, key ?? "", options) : this.#count(undefined, key, first ?? {}),

@@ -67,22 +67,25 @@ import { keptAlive } from "../base/waits/keep-alive.js";
 export interface ConnectOptions extends ClientDefaults {
   /**
    * A name for this program, of 1-64 characters. It is stored with each version that the client writes
-   * (`origin.writer`), and shown where versions are compared. With a grant, the grant's user is stored instead.
+   * (`origin.writer`), and shown where versions are compared. If `token` is a grant, which an application signs for one
+   * of its users, that user's ID is stored instead.
    */
   readonly name?: string | undefined;
   /**
    * An access token (from `kvorum token create`) or a grant, if the cluster requires one.
    *
-   * You can also pass a function that returns one. It is called at the start, and again when the token has expired or
-   * the grant lacks a permission. Calls and watches then continue with the new token. A grant for a different user than
-   * the first grant named is rejected.
+   * You can also pass a function that returns one. The function is called at the start, and again when the cluster
+   * rejects the token, as when it has expired or a grant lacks a permission. Calls and watches then continue with the
+   * new token. Each grant names a user, and the client does not use one whose user differs from that of its first
+   * grant.
    */
   readonly token?: Token | undefined;
   /** The certificates for a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * Lets editors work without a network (docs/guide/offline.md). Pass the name of an IndexedDB database, or a store
-   * such as `fileStore(directory)`. The data of each user that a grant names is stored separately in it. With this
+   * Lets editors, which `edit` and `editAll` open, work without a network, by keeping their documents and unsaved
+   * changes on this device (docs/guide/offline.md). Pass the name of an IndexedDB database, or a store such as
+   * `fileStore(directory)`. If `token` is a grant, the data is stored separately for each grant's user. With this
    * option, `connect` does not wait for the cluster.
    */
   readonly offline?: string | OfflineStore | undefined;
@@ -94,8 +97,8 @@ export interface ConnectOptions extends ClientDefaults {
 }
 
 /**
- * What a read returns if its bucket has no resolver of its own: one value if the client has a default resolver
- * (`Resolving` is true), and otherwise the siblings.
+ * What a read returns if its bucket has no resolver (a function that merges siblings) of its own: one value if the
+ * client has a default resolver (`Resolving` is true), and otherwise the siblings.
  */
 type Default<T, Resolving extends boolean> = Resolving extends true ? Resolved<T> : Siblings<T>;
 
@@ -105,7 +108,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   readonly #transport: Transport;
-  /** Makes an eventually consistent bucket ordered at its first use, if it was opened with the option `ordered`. */
+  /**
+   * Configures an eventually consistent bucket as ordered, so that it supports sort keys and range queries. That
+   * happens at the bucket's first use, if it was opened with the option `ordered`.
+   */
   readonly #orders: OrderedKinds;
   readonly #declarations: Declarations;
   readonly #defaults: ClientDefaults;
@@ -151,14 +157,17 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       readonly initial: NoInfer<T | InputOf<In, T>>;
     },
   ): Documents<T, never, InputOf<In, T>, Index>;
-  /** Opens a bucket of JSON documents without a schema. The option `initial` determines the type `T`. */
+  /**
+   * Opens a bucket of JSON documents without a schema. The type `T` is inferred from the option `initial`, the value
+   * from which an update of a missing key starts.
+   */
   documents<T, Index extends string = string>(
     name: string,
     options: DocumentsOptions<T, unknown, Index> & { readonly schema?: undefined; readonly initial: T },
   ): Documents<T, never, never, Index>;
   /**
-   * Opens a bucket of JSON documents without the option `initial`. The function of an `update` gets undefined if the
-   * key has no value.
+   * Opens a bucket of JSON documents without the option `initial`, which would stand in for a missing value. So the
+   * function of an `update` gets undefined if the key has no value.
    */
   documents<T, In = unknown, Index extends string = string>(
     name: string,
@@ -180,15 +189,17 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns a typed bucket. The codec or the schema determines the type of values. If the bucket or the client has a
-   * resolver, reads return one value.
+   * Opens an eventually consistent bucket, without sending a request. The codec or the schema determines the type of
+   * values. If the bucket or the client has a resolver, a function that merges siblings, reads return one value.
+   * Otherwise they return the siblings.
    */
   bucket<T, In = never>(
     name: string,
     options: BucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
   ): Bucket<T, Resolved<T>, In>;
-  // The overloads with a schema must come after the first one with a codec, because TypeScript infers the type argument
-  // of a plain `json()` only once, for the first overload that it tries.
+  // The overloads of `bucket` that take a schema must come after the first overload that takes a codec. In a call with
+  // `codec: json()`, TypeScript infers the type argument of `json()` only once, from the first overload that it tries,
+  // so that overload must have a codec to infer it from.
   bucket<T, In = unknown>(
     name: string,
     options: SchemaBucketOptions<T, In> & { readonly resolve: Resolver<NoInfer<T>> },
@@ -207,9 +218,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Opens a strongly consistent bucket, in which only one of several concurrent conditional writes can succeed
-   * (docs/guide/consistency.md). The first call on it makes the bucket strongly consistent, if it is empty and the
-   * token has the `configure` permission. Calls reject with `kind-fixed` if the bucket is eventually consistent and
-   * already has keys.
+   * (docs/guide/consistency.md). The first call on the returned object makes the bucket strongly consistent, if the
+   * bucket is empty and the token has the `configure` permission. Calls reject with `kind-fixed` if the bucket is
+   * eventually consistent and already has keys.
    */
   consistentBucket<T, In = never, Index extends string = string>(
     name: string,
@@ -239,8 +250,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Returns the transport for one bucket object. Its requests first make sure that the bucket has the merge rules and
-   * indexes that the options declare, and is ordered if they say so. A strongly consistent bucket is made consistent
-   * and ordered by its own calls instead (`ConsistentKinds`).
+   * indexes that the options declare, and is ordered if they say so. For a strongly consistent bucket (`consistent`),
+   * the transport leaves out that last step, because the bucket's calls make it consistent and ordered together
+   * (`ConsistentKinds`).
    */
   #transportFor(
     name: string,
@@ -253,8 +265,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Checks the options that all kinds of bucket share, adds the client's defaults, and converts durations once for all
-   * calls.
+   * Builds the defaults for all calls of a bucket object from the options with which it is opened. It rejects options
+   * that `call` does not support, takes a missing `timeout` or `hedge` from the client's defaults, and converts
+   * durations such as `"5s"` to numbers, so that each call need not.
    */
   #complete<T>(
     call: "documents" | "bucket" | "consistentBucket",
@@ -288,9 +301,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Waits until the lock is free, and acquires it. The client renews the lock until you release it, as in `await using
-   * lock = await kv.lock("report")`. A holder can lose the lock at any moment, so protect critical writes with its
-   * fencing `token`.
+   * Waits until the lock is free, and acquires it. The client renews the lock until you release it, as in
+   * `await using lock = await kv.lock("report")`. A holder can lose the lock at any moment, so protect critical writes
+   * with the lock's fencing `token`.
    * @throws TimeoutError if another holder still has the lock after `timeout`, or the cluster has not responded by
    * then.
    */
@@ -304,9 +317,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns the requests for locks in the bucket that `options` names. It first rejects the arguments that other lock
-   * libraries take: a function to run under the lock, or a number in place of the options. If such a function were
-   * ignored, it would never run, and the lock would never be released.
+   * Returns the object that reads and writes the keys of locks, in the bucket that `options` names or the default one.
+   * It first rejects the arguments that other lock libraries take: a function to run under the lock, or a number in
+   * place of the options. If such a function were ignored, it would never run, and the lock would never be released.
    */
   #locks(options: LockOptions, more: readonly unknown[]): LockKeys {
     if (typeof options !== "object" || more.some((each) => typeof each === "function"))
@@ -326,8 +339,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns a client of the same cluster whose reads include everything that it has read or written before, whichever
-   * nodes respond (read your writes and monotonic reads; Terry et al. 1994). docs/guide/quorums.md describes the cost.
+   * Returns a client of the same cluster whose reads include everything that this returned client has read or written
+   * before, whichever nodes respond (read your writes and monotonic reads; Terry et al. 1994). docs/guide/quorums.md
+   * describes the cost.
    */
   session(): Kvorum<Resolving> {
     return new Kvorum(
@@ -354,12 +368,12 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Changes a bucket's settings for all programs: the default quorums, whether the cluster keeps siblings or only the
-   * newest write (`lww`), the merge rules, the indexes, and for an empty bucket whether it is strongly consistent or
-   * ordered.
+   * Changes a bucket's settings for all programs. They include the default quorums, whether the cluster keeps siblings
+   * or only the newest write (`lww`), the merge rules, the indexes, and for an empty bucket whether it is strongly
+   * consistent or ordered.
    *
-   * Only the settings that `change` names are changed, and of `merge` and `indexes` only the paths and names that they
-   * have. `null` removes a rule or an index.
+   * Only the settings that `change` names are changed. Likewise, merge rules and indexes that `change.merge` and
+   * `change.indexes` do not name are kept. `null` removes a rule or an index.
    *
    * The call resolves when a majority of the nodes has the change on disk, and the nodes that are up apply it.
    */
@@ -380,9 +394,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and what the
-   * conflict inbox keeps to undo a resolution in it. This can't be undone. The name can be used again at once, with the
-   * default settings.
+   * Deletes a bucket for all programs: its keys, its settings, the history of its overwritten values, and the data that
+   * the conflict inbox, where people resolve conflicts by hand, keeps so that they can undo a resolution in this
+   * bucket. This can't be undone. The name can be used again at once, with the default settings.
    */
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("deleteBucket", options));
@@ -405,32 +419,36 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * @internal Adds a Yjs provider to the client's list of open editors, so that `close` saves and closes it. The
-   * returned function removes it again. This is a method because the installed entry point `kvorum/yjs` shares no
-   * module with the client, and so cannot import that list.
+   * @internal Adds a Yjs provider, which keeps a Yjs document in sync with the cluster, to the client's list of open
+   * editors. The client's `close` then saves the provider's changes and closes it. The returned function removes the
+   * provider from the list again. This is a method because the installed entry point `kvorum/yjs` shares no module with
+   * the client, and so cannot import that list.
    */
   noteOpen(editor: OpenEditor): () => void {
     return this.#transport.state.editors.add(editor);
   }
 
   /**
-   * @internal Records that the bucket holds Yjs documents. From now on, deleting one of its keys gives a warning that
-   * points to `deleteDoc`.
+   * @internal Records that the bucket holds Yjs documents. From now on, deleting one of its keys with `delete` may give
+   * a warning that points to `deleteDoc`, because a Yjs document consists of several items, and `delete` removes only
+   * one.
    */
   noteYjsBucket(bucket: string): void {
     this.#transport.state.yjsBuckets.note(bucket);
   }
 
   /**
-   * Closes the open editors and Yjs providers, which first save their changes, and then closes all connections. Pending
-   * calls reject with a ClosedError, whose `effect` is "unknown" if their write was sent.
+   * Closes the open editors (from `edit` and `editAll`) and Yjs providers, which first save their changes, and then
+   * closes all connections. Pending calls reject with a ClosedError, whose `effect` is "unknown" if their write was
+   * sent.
    *
    * If an editor or provider cannot save in one more attempt, the client is still closed, but this call rejects, unless
    * the changes are kept on the device (option `offline`).
    */
   close(): Promise<void> {
     const transport = this.#transport;
-    // A session shares the connections and editors of its client, so closing the session leaves them open.
+    // A client that `session()` has returned shares its connections and editors with the original client, so closing it
+    // leaves them open.
     if (transport instanceof SessionTransport) return transport.close();
     return transport.state.editors.closeBefore(async () => {
       await transport.close();
@@ -453,8 +471,9 @@ export function stackOver(transport: Transport, timeoutMs?: number): Transport {
 }
 
 /**
- * @internal Maps each error of `connect` to a function that repeats that `connect`. An adapter may have been given only
- * the promise, and uses this to connect again after it has rejected.
+ * @internal Maps the error of a `connect` that has failed to reach or use the cluster to a function that repeats that
+ * `connect`. An adapter for another library, such as Keyv, may have been given only the promise from `connect`, and
+ * uses this map to connect again after that promise has rejected.
  */
 export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
 
@@ -463,9 +482,10 @@ export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
  * browser, pass the URLs of HTTP ports or of a proxy instead. All requests then go over a WebSocket
  * (docs/guide/browsers.md).
  *
- * The call resolves when a node has responded. It retries unreachable seeds until `timeout` has passed (default 5,000
- * ms, or 15,000 while the connection to a URL is still opening). A pending call keeps the process alive, but an idle
- * client does not, so a program may end without calling `close`.
+ * The call resolves when a node has responded, or with the option `offline`, without waiting for one. It retries
+ * unreachable seeds until `timeout` has passed (default 5,000 ms, or 15,000 while the connection to a URL is still
+ * opening). A pending call keeps the process alive, but an idle client does not, so a program may end without calling
+ * `close`.
  * @throws UnreachableError if no node can be reached, TimeoutError if none responds in time.
  */
 export function connect(
@@ -493,7 +513,10 @@ export async function connect(
   }
 }
 
-/** @internal Opens the local store that the option `offline` names. If that fails, the client is closed. */
+/**
+ * @internal Opens the store on this device that the option `offline` names, in which the client keeps documents and
+ * unsaved changes. If that fails, or `signal` has aborted meanwhile, it closes the client and rejects.
+ */
 export async function keepOnDevice(raw: RawClient, { offline, signal }: ConnectOptions): Promise<void> {
   if (offline === undefined) return;
   try {

@@ -15,13 +15,16 @@ import type { BucketDefaults, DeleteOptions, PutOptions, ReadOptions } from "./b
  */
 export const NO_OPTIONS = {} as const;
 
-/** The option `isUrgent`, which lets requests bypass the client's other traffic. Only the bucket of locks sets it. */
+/**
+ * The option `isUrgent`, which keeps requests from waiting behind the client's other traffic: they get a queue of their
+ * own, and a second connection if the first is busy. It is set only for the requests of locks.
+ */
 export type Urgency = Pick<RawGetOptions, "isUrgent">;
 
 /**
  * A mutable version of a transport's options, so that the caller can fill in more fields. These objects are created
- * with every field, even if it is undefined, because adding a field to a spread copy is slow in V8: it was half of a
- * put's cost.
+ * with every field, even if it is undefined, because adding a field to a spread copy is slow in V8, where it can be
+ * half of a put's cost.
  */
 type Open<O> = { -readonly [K in keyof O]: O[K] };
 
@@ -82,14 +85,16 @@ export function writingOf(
     expires,
     contentType,
     explain: explain !== false,
-    // `purge` erases a key's history, and a strongly consistent key has none.
+    // `purge` makes a delete erase the history of the key's overwritten values. A strongly consistent key, for which
+    // `register` is given, has no such history.
     purge: register === undefined ? each.purge : undefined,
     consistent: register !== undefined,
     ifVersion: register?.ifVersion,
     patch: register?.patch,
     keepsValue: register?.keepsValue,
-    // `isNextStep` puts a request ahead of the new calls in the client's queue. The writes of locks (`isUrgent`) always
-    // follow a read, so they get it too, and go ahead of the queued reads of the callers that wait for the lock.
+    // `isNextStep` puts a request ahead of the new calls in the client's queue. The writes of locks (`isUrgent`)
+    // continue work that is under way, so they get this flag too, and go ahead of the queued reads of the callers that
+    // wait for the lock.
     isNextStep: register?.isNextStep ?? bucket.isUrgent,
     isUrgent: bucket.isUrgent,
     document: undefined,

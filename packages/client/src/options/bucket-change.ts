@@ -37,9 +37,9 @@ export type BucketChange = Omit<BucketEdit, "ttl" | "merge" | "indexes" | "parts
 
 /**
  * Converts the argument of `configure` into a request that changes only the merge rules and indexes that the argument
- * names, and keeps the bucket's others (I1736). The result is a copy, because a retry reads it again, and by then the
- * program may have modified its object for the next bucket. Invalid settings are passed on as they are, so that the
- * transport rejects them.
+ * names, and keeps the bucket's others (I1736). The result is a deep copy, because a retry reads the request again, and
+ * by then the program may have modified its object for the next bucket. Invalid settings are passed on as they are, so
+ * that the transport rejects them.
  */
 export function editOf(change: BucketChange): BucketEdit & { readonly n?: unknown } {
   if (typeof change !== "object" || change === null) return change;

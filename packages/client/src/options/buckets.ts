@@ -10,11 +10,14 @@ import type { Duration } from "../base/durations.js";
 
 export type * from "../port/user-options.js";
 
-/** Options of reads that may call a resolver. */
+/** Options of reads that may call a resolver, a function that merges a key's siblings into one value. */
 export interface ResolveOptions<T> extends ReadOptions {
   /** Replaces the bucket's resolver for this call. */
   readonly resolve?: Resolver<T> | undefined;
-  /** Whether to write a value that was resolved from several siblings back, so that it replaces them in the cluster. */
+  /**
+   * With `true`, a `get` that has merged several siblings also writes the merged value, so that it replaces them in the
+   * cluster. By default, the siblings stay until the next write.
+   */
   readonly writeBack?: boolean | undefined;
 }
 
@@ -22,12 +25,15 @@ export interface ResolveOptions<T> extends ReadOptions {
 export interface UpdateOptions<T> extends ReadOptions {
   /**
    * With `true`, the call rejects with the code `not-found` if the key has no value, instead of creating it. This holds
-   * even with the option `initial`.
+   * even for documents with the option `initial`, which would otherwise stand in for the missing value.
    */
   readonly ifExists?: boolean | undefined;
   /** How many replicas must store the new value durably. */
   readonly w?: QuorumArg | undefined;
-  /** Seconds until the new value expires. By default, it expires at the same time as the value that it replaces. */
+  /**
+   * Seconds until the new value expires. By default, it expires at the same time as the value that it replaces. If the
+   * key had no value, the bucket's default applies.
+   */
   readonly ttl?: Duration | undefined;
   /** Replaces the bucket's resolver for this call. */
   readonly resolve?: Resolver<T> | undefined;
@@ -40,8 +46,9 @@ export interface UpdateOptions<T> extends ReadOptions {
 export interface PatchOptions
   extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
   /**
-   * With `true`, the patch is always treated as a JSON Merge Patch, even if it has a field called `increment`, `add`,
-   * `remove` or `set`, or is not an object. Set this for patches that come from your users.
+   * With `true`, the patch is always treated as a JSON Merge Patch, which lists the fields to set. That holds even if
+   * it has a field called `increment`, `add`, `remove` or `set`, which could otherwise be taken for an operation, or if
+   * it is not an object. Set this for patches that come from your users.
    */
   readonly mergePatch?: boolean | undefined;
 }
@@ -122,8 +129,8 @@ export interface BucketDefaults {
    */
   readonly sloppy?: boolean | undefined;
   /**
-   * After this many milliseconds without a response, the client also sends a read to a second node (a hedged read).
-   * This shortens the slowest reads, and adds some load.
+   * When a read has had no response for this many milliseconds, the client also sends it to a second node (a hedged
+   * read). This shortens the slowest reads, and adds some load.
    */
   readonly hedge?: Duration | undefined;
   /**
@@ -134,7 +141,8 @@ export interface BucketDefaults {
   readonly ttl?: Duration | undefined;
   /**
    * With `true`, the first call through this bucket object configures the bucket as ordered, so that it supports sort
-   * keys and range queries. That happens only if the bucket is empty, and the token has the `configure` permission.
+   * keys and range queries. Unless the bucket is ordered already, that requires that it is empty, and that the token
+   * has the `configure` permission.
    */
   readonly ordered?: boolean | undefined;
 }
@@ -146,8 +154,8 @@ export interface BucketOptions<T, In = never> extends BucketDefaults, BucketMode
    */
   readonly codec: Codec<T, In>;
   /**
-   * Merges siblings into one value. If neither this option nor the client's has a resolver, reads return the siblings.
-   * `NoInfer` makes TypeScript infer the type of the values from the codec alone.
+   * Merges siblings into one value. The default is the option `resolve` of `connect`. If neither is set, reads return
+   * the siblings. `NoInfer` makes TypeScript infer the type of the values from the codec alone.
    */
   readonly resolve?: Resolver<NoInfer<T>> | undefined;
 }
@@ -160,20 +168,28 @@ export interface SchemaBucketOptions<T, In = unknown> extends Omit<BucketOptions
 
 export interface ClientDefaults {
   /**
-   * The timeout in milliseconds for calls that set none. The default is 5,000. If the client connects to a URL, that
-   * default grows on a slow connection.
+   * The timeout in milliseconds for calls for which neither the call nor its bucket sets one. The default is 5,000. If
+   * the client connects to a URL, that default grows on a slow connection. For a transaction or a wait for a lock, it
+   * applies to each request, and not to the whole call.
    */
   readonly timeout?: Duration | undefined;
-  /** The default for the option `hedge` of this client's buckets. */
+  /**
+   * The default for the option `hedge` of this client's buckets: the milliseconds after which a read without a response
+   * is also sent to a second node.
+   */
   readonly hedge?: Duration | undefined;
-  /** The resolver for buckets that have none of their own. It must work for values of any type. */
+  /**
+   * The resolver, a function that merges siblings, for each `kv.bucket` that is opened without one. It must work for
+   * values of any type.
+   */
   readonly resolve?: AnyResolver | undefined;
 }
 
 /**
- * The options of `find`. `equal` gives the values for the first paths of the index, and `prefix`, `start` and `end`
- * apply to the path after those. Values sort in this order: null, false, true, numbers, and strings by their UTF-8
- * bytes. A missing field, an object and a list count as null.
+ * The options of `find`, which searches a secondary index on one or more paths of JSON values. `equal` gives the values
+ * for the first paths of the index, and `prefix`, `start` and `end` apply to the path after those. Values sort in this
+ * order: null, false, true, numbers, and strings by their UTF-8 bytes. A missing field, an object and a list count as
+ * null.
  *
  * Pass an integer beyond 2^53 as a bigint, which is compared exactly. The type of such options is
  * `FindOptions<bigint>`.

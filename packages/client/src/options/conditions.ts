@@ -8,9 +8,9 @@ import { copyOfOptions } from "./known-options.js";
 import type { PutOptions } from "./buckets.js";
 
 /**
- * Returns a put's options with `context` in the form that the cluster understands, that is, without the random prefix
- * that identifies one read of a document. If the option is present but undefined or empty, the read found nothing, and
- * it becomes `null`.
+ * Returns the options of a put or a delete with `context` in the form that the cluster understands. A context from
+ * `kv.documents` begins with a random prefix that identifies its read, which is removed. If the option is present but
+ * undefined or empty, the program's read found nothing, and the option becomes `null`, which replaces no version.
  */
 export function withPlainContext(options: PutOptions): PutOptions {
   if (!("context" in options)) return options;
@@ -20,8 +20,9 @@ export function withPlainContext(options: PutOptions): PutOptions {
 }
 
 /**
- * For a write of a strongly consistent key: if the option `ifVersion` is present but undefined or null, the read found
- * nothing, so this replaces it with the condition that the key has no value (`ifAbsent`).
+ * Normalizes the options of a write of a strongly consistent key. Programs pass `ifVersion: found?.version`, so an
+ * `ifVersion` that is present but undefined or null means that their read found nothing. It is replaced with the
+ * condition that the key has no value (`ifAbsent`).
  */
 export function withVersionCondition<O extends object>(options: O): O {
   if (!("ifVersion" in options) || (options.ifVersion ?? undefined) !== undefined) return options;

@@ -24,7 +24,7 @@ export interface VersionWritten {
    * `ETag`, without its quotes.
    */
   readonly version: string;
-  /** The trace of the request, if the call had the option `explain`. */
+  /** A report of how the cluster has handled the request, for debugging. It is set only with the option `explain`. */
   readonly trace?: Trace;
 }
 
@@ -36,8 +36,8 @@ export interface Versioned<T> extends VersionWritten {
 }
 
 /**
- * The options of `kv.consistentBucket`. If the call that creates the bucket has a sort key, the bucket becomes ordered
- * even without the option `ordered`.
+ * The options of `kv.consistentBucket`. The first call on the bucket makes it strongly consistent, if it is not yet. If
+ * that call has a sort key, the bucket also becomes ordered, even without the option `ordered`.
  */
 export interface ConsistentBucketOptions<T, In = never, Index extends string = string>
   extends
@@ -61,8 +61,8 @@ export interface ConsistentDeleteOptions extends Pick<PutOptions, "signal" | "ti
    */
   readonly ifVersion?: string | undefined;
   /**
-   * Accepted as in other buckets, where it also erases the key's history. A strongly consistent bucket keeps no
-   * history, so here it has no effect.
+   * In an eventually consistent bucket, this option makes a delete also erase the history of the key's overwritten
+   * values. A strongly consistent bucket keeps no such history, so it accepts the option, but ignores it.
    */
   readonly purge?: boolean | undefined;
 }
@@ -71,7 +71,7 @@ export interface ConsistentPutOptions
   extends Omit<ConsistentDeleteOptions, "purge">, Pick<PutOptions, "ttl" | "expires"> {
   /**
    * Writes only if the key has no value. Otherwise the call rejects with a ConditionFailedError. Of several such
-   * concurrent calls, one succeeds.
+   * concurrent calls, at most one succeeds.
    */
   readonly ifAbsent?: boolean | undefined;
 }

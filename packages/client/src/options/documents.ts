@@ -20,17 +20,20 @@ export interface DocumentsOptions<T, In = unknown, Index extends string = string
 export interface Document<T> {
   /** The merged value. Where there is a conflict, it has the newest of the conflicting values. */
   readonly value: T;
-  /** The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. */
+  /**
+   * The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. If
+   * the schema rejects the merged value, there is instead one conflict for the whole document.
+   */
   readonly questions: readonly Question<T>[];
   /**
-   * The causal context of this read. To save an edit of `value`, pass it to `put`, or pass this whole result as the
-   * option `base`. That keeps the changes that others have made since. Use it for one save only, and base the next save
-   * on the result of that one.
+   * The causal context of this read. To save an edit of `value`, pass this context to `put`, or pass this whole result
+   * as its option `base`. That keeps the changes that others have made since. Use a context for one such put only, and
+   * base the next put on the result of that one.
    */
   readonly context: string;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */
   readonly expires?: number;
-  /** The trace of the request. It is set only with the option `explain`. */
+  /** A report of how the cluster has handled the request, for debugging. It is set only with the option `explain`. */
   readonly trace?: Trace;
 }
 
@@ -42,7 +45,10 @@ export interface InitialOptions<T> extends DocumentUpdateOptions {
   readonly initial?: T | undefined;
 }
 
-/** What a read or a write of a document has returned, or a JSON copy of that. */
+/**
+ * The type of the option `base`, which tells a write which value of a document the program has edited: what a read or a
+ * write of that document has returned, or a JSON copy of that.
+ */
 export interface SaveBase {
   readonly context: string;
 }
@@ -50,8 +56,8 @@ export interface SaveBase {
 export interface BaseOption {
   /**
    * The result of the read or write that this write is based on, to be passed instead of its `context`. It includes the
-   * value that was edited, so a save can be merged exactly even if the nodes no longer have that version. If the option
-   * is present but undefined, the read found nothing.
+   * value that was edited, so the nodes can tell exactly what the program has changed, even if they no longer have that
+   * version. If the option is present but undefined, the read found nothing.
    */
   readonly base?: SaveBase | null | undefined;
 }

@@ -11,9 +11,10 @@ export interface Stored {
 }
 
 /**
- * Returns the indexes of the siblings that a resolver's result comes from. The result inherits their content type and
- * expiry. If the resolver has returned the value of a sibling, that is the source, and otherwise all siblings are.
- * Several siblings may have the same number or string as their value, and then all of those count.
+ * Returns the indexes of the siblings from which a resolver has produced its merged `value`. When that value is written
+ * back, its content type and expiry are derived from those siblings. If the resolver has returned the value of a
+ * sibling, that is the source, and otherwise all siblings are. Several siblings may have the same number or string as
+ * their value, and then all of those count.
  */
 export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonly number[] {
   const all = [...siblings.keys()];
@@ -22,8 +23,9 @@ export function sourcesOf<T>(value: T, siblings: readonly Sibling<T>[]): readonl
 }
 
 /**
- * Whether a resolver's result `value` equals what a sibling's stored bytes decode to. It is not enough that the
- * resolver has returned that sibling's own object, because it may have merged the other siblings into that object.
+ * Whether a resolver's result `value` equals what a sibling's stored bytes decode to, so that those bytes can be
+ * written back as they are. It is not enough that the resolver has returned that sibling's own object, because it may
+ * have merged the other siblings into that object.
  */
 export async function isStoredForm<T>(
   codec: Codec<T>,

@@ -13,14 +13,20 @@ import { NO_OPTIONS } from "./asked.js";
 import { checkOwnOptions } from "./option-check.js";
 import { CALLS, type CallName } from "./calls.js";
 
-/** Matches the names of the calls that only read, such as `documents.get`, by their last word. */
+/**
+ * Matches the names of the reads, such as `documents.get`, that normally only warn of an unknown option. All other
+ * calls reject one, including `count`.
+ */
 const READS = /\b(get|getSiblings|keys|entries|range|find|watch|live|conflicts|configuration)$/;
-/** The options that decide which keys a list or a watch returns. */
+/**
+ * The options that decide which keys a list or a watch returns. If such a call is given one of them that it does not
+ * support, or a misspelling of one, it fails instead of only warning, because it would return the wrong keys.
+ */
 const SELECTING = ["key", "prefix", "start", "end", "reverse", "equal", "cursor", "limit"];
 
 /**
- * The maximum number of different warnings. A program that passes its data as options would otherwise fill the memory,
- * and its log.
+ * The maximum number of different warnings about unknown options that a process prints and remembers. A program that
+ * passes its data as options would otherwise fill the memory, and its log.
  */
 const WARNINGS_MAX = 100;
 const warned = new Set<string>();
@@ -40,16 +46,17 @@ function isResult(options: object): boolean {
 }
 
 /**
- * Whether `options` is the result of an earlier call for the same item as `key`. A result of a range has the field
- * `sort`, which must then not be rejected as an option.
+ * Whether `options` is the result of an earlier call for the same item as `key`. A program may pass such a result as
+ * the options of a write, in order to use its `context`. If it comes from a range query, it has the item's sort key in
+ * the field `sort`, which must then not be rejected as an option. Only the sort keys are compared.
  */
 function isResultOf(key: Key | undefined, options: { readonly sort?: unknown }): boolean {
   return typeof key === "object" && isResult(options) && key?.sort === options.sort;
 }
 
 /**
- * Rejects each option that is not in `list` or in `harmless`, and suggests what may have been meant. `advice` replaces
- * the suggestion.
+ * Rejects each option that is neither in `list`, the options that the call supports, nor in `harmless`, those that it
+ * may ignore. The error suggests what may have been meant. `advice` replaces the suggestion.
  * @throws ValidationError
  */
 export function refuseUnknown(
@@ -64,7 +71,7 @@ export function refuseUnknown(
 
 /**
  * Checks the options of a read, and warns once about each that is neither in `list`, the options that the call
- * supports, nor in `harmless`.
+ * supports, nor in `harmless`, those that it may silently ignore.
  * @throws ValidationError if the program seems to rely on such an option to select keys, or to get a fresh value.
  */
 export function warnOfUnknown(
@@ -124,8 +131,8 @@ function isConsistent(call: string): boolean {
 /** Matches the names of options by which a program may mean to make a write conditional, such as `ifMatch` or `nx`. */
 const CONDITION = /^(if|onlyif|nx$|version|etag|context|base$)/i;
 /**
- * The options that say which read a write is based on. They count as conditions even if their value is undefined, which
- * means that the read found nothing.
+ * The options that say which read a write is based on. An undefined value in them means that the read found nothing.
+ * So, unlike other options, they are rejected by a call that does not support them even if their value is undefined.
  */
 const OF_READ = ["context", "base", "ifVersion"];
 
@@ -170,8 +177,8 @@ export function refuseConditionsOfOperation(operation: { readonly op: "get" | "p
 }
 
 /**
- * The quorum options. A strongly consistent bucket always uses a majority, but tolerates these options if they ask for
- * nothing else.
+ * The quorum options. A strongly consistent bucket always uses a majority, but does not reject these options as
+ * unknown. It rejects only those of their values that it cannot honor, such as `sloppy: true`.
  */
 const QUORUMS = ["r", "w", "sloppy"];
 
@@ -189,8 +196,9 @@ function refuseQuorums({ r, w, sloppy }: { r?: QuorumArg; w?: QuorumArg; sloppy?
 }
 
 /**
- * Rejects an option `sort` in a call on one key. The sort key belongs in the key argument, and if the option were
- * ignored, the call would read or replace a different item (I436).
+ * Rejects an option `sort` in a call on one key. Those are the calls that support `explain`, and the calls within a
+ * transaction. A sort key, which selects one of the items under a key, belongs in the key argument, and if the option
+ * were ignored, the call would read or replace a different item (I436).
  * @throws ValidationError
  */
 function refuseSort(call: string, { sort }: { readonly sort?: unknown }, list: readonly string[]): void {
@@ -223,8 +231,9 @@ export function copyOfOptions<T extends object>(call: CallName, options: T): T {
 }
 
 /**
- * Checks the names of a call's options, and returns the options in normalized form. `key` is given for a put or a
- * delete, and is the key that it writes.
+ * Checks the names of a call's options, and the values of some (`checkOwnOptions`). Returns the options, without an
+ * `expires` that must be ignored. `key` is the key of the call, if it may be given an earlier result for that key as
+ * its options, as a put may.
  * @throws ValidationError for an option that the call does not have, unless the call is a read that can safely ignore
  * it.
  */

@@ -35,7 +35,10 @@ const isText: Check = (value, name) =>
 const isObject: Check = (value, name) =>
   typeof value === "object" && value !== null ? undefined : `${name} is an object, not ${shown(value)}`;
 
-/** The checks for the options whose values are validated in every call that is given them, by option name. */
+/**
+ * The checks that `checkOptions` applies, by option name. They validate an option's value even in a call that does not
+ * support the option.
+ */
 const SHARED = {
   signal: (value) => (isSignal(value) ? undefined : `signal is an AbortSignal, not ${shown(value)}`),
   timeout: (value) => (isNumber(msOf(value), 1, sharedLimits.requestTimeoutMaxMs) ? undefined : timeoutWords(value)),
@@ -114,8 +117,8 @@ const checks = new Map<string, Check>(Object.entries(SHARED));
 const ownChecks = new Map<string, Check>(Object.entries(OWN));
 
 /**
- * Validates the values of the options that have a check in `ownChecks`. It skips an option that is not in `own`, the
- * list of options that this call supports.
+ * Validates the values of those options that are checked only in the calls that support them (`ownChecks`). `own` lists
+ * the options that this call supports, and all others are skipped.
  * @throws ValidationError that names the invalid option.
  */
 export function checkOwnOptions(options: object, own: readonly string[]): void {
@@ -132,7 +135,8 @@ export function checkOwnOptions(options: object, own: readonly string[]): void {
 }
 
 /**
- * Validates the values of the options in `checks`. An option that is undefined counts as not given.
+ * Validates the values of the common options, such as `timeout`, `r` and `w`, which have an entry in `checks`. Other
+ * options are not looked at. An option that is undefined counts as not given.
  * @throws ValidationError that names the wrong option.
  */
 export function checkOptions(options: object): void {

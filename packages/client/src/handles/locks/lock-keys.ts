@@ -16,10 +16,11 @@ const FINAL: readonly KvorumErrorCode[] = ["unauthorized", "forbidden", "cluster
 
 /**
  * Reads and writes the keys that represent locks. The value of such a key is its `holder`: a random ID that is new each
- * time the lock is acquired.
+ * time the lock is acquired. The same methods access the key that stores a lock's queue of waiters, whose `holder` is a
+ * JSON text.
  */
 export interface LockKeys {
-  /** Aborted when no more requests can be sent. */
+  /** Aborted when no more requests can be sent, as after the client was closed. */
   readonly closed: AbortSignal;
   get(name: string, signal?: AbortSignal): Promise<Found | undefined>;
   /**
@@ -27,16 +28,19 @@ export interface LockKeys {
    * no value. Resolves with the new version, or with undefined if the condition has failed.
    */
   put(name: string, holder: string, write: LockWrite): Promise<string | undefined>;
-  /** Applies a JSON merge patch, and resolves with the new value. `ttl` is in seconds. */
+  /**
+   * Applies a JSON merge patch to the key `name`, and resolves with the new value. Waiters use this to join and leave a
+   * lock's queue, which is stored under a key of its own. `ttl` is the key's new time to live, in seconds.
+   */
   patch(name: string, json: string, ttl: number): Promise<Found>;
   /** Deletes the key if it has the version `ifVersion`, and resolves with whether it did. */
   delete(name: string, ifVersion: string): Promise<boolean>;
-  /** Whether a request that has failed with this error may succeed later. */
+  /** Whether this error is temporary, as in an outage, so that the failed request is worth repeating. */
   isPassing(error: unknown): boolean;
   /**
-   * Whether this error, from a renewal of a lock, means that no later renewal can succeed, as with a revoked token.
-   * Most errors that are not temporary (see `isPassing`) are still not final. A full disk, for example, may be freed
-   * before the lock expires.
+   * Whether this error, from a renewal of a lock, means that no later renewal can succeed, as with a revoked token. The
+   * holder then gives up the lock at once. After all other errors, even those that `isPassing` does not count as
+   * temporary, it keeps trying: a full disk, for example, may be freed before the lock expires.
    */
   isFinal(error: unknown): boolean;
 }

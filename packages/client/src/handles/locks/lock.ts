@@ -26,8 +26,9 @@ export interface Lease {
 }
 
 /**
- * The fraction of the TTL after which a lock is renewed. `RETRY` is the fraction after which a failed renewal is
- * retried, and `LAPSE` the one after which the holder treats the lock as lost.
+ * A holder renews its lock when this fraction of the lock's TTL has passed since it began the last successful write of
+ * the lock. It treats the lock as lost after the fraction `LAPSE`, and pauses for the fraction `RETRY` before it
+ * retries a failed renewal. `RENEW` times the TTL is also an upper limit for the timeout of a renewal.
  */
 const RENEW = 0.3;
 const RETRY = 0.05;
@@ -39,7 +40,10 @@ const RENEWAL_TIMEOUT_MAX_MS = 5_000;
  */
 const LAPSE_LOOK_MS = 1_000;
 
-/** @internal How long the holder may still rely on a lease, in milliseconds. */
+/**
+ * @internal How long the holder may still rely on having the lock, in milliseconds, unless it renews its lease. As a
+ * safety margin, the holder relies on only the fraction `LAPSE` of the TTL.
+ */
 export function leftOf({ ttl, age }: Lease): number {
   return ttl * 1000 * LAPSE - age.ms;
 }
@@ -60,7 +64,9 @@ export class Lock implements AsyncDisposable {
   #lease: Lease;
   #renewal: Timer | undefined;
   #lapse: Timer | undefined;
-  /** The renewal that is running, or the last one. It never rejects. */
+  /**
+   * The running renewal of the lock's TTL, or else the last one. A release waits for this promise, which never rejects.
+   */
   #renewing: Promise<void> = Promise.resolve();
   #trouble = "";
   #releasing: Promise<void> | undefined;
@@ -77,8 +83,9 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Aborted when the lock is lost, with a KvorumError `lock-lost`. That happens if the lock could not be renewed in
-   * time, if its key was changed, or if a renewal failed permanently, as with a revoked token (that error is then the
-   * `cause`). Releasing the lock does not abort the signal.
+   * time, if a renewal finds that the lock's key has expired or has another holder, if the client was closed, or if a
+   * renewal failed permanently, as with a revoked token (that error is then the `cause`). Releasing the lock does not
+   * abort the signal.
    */
   get signal(): AbortSignal {
     this.#noteLapse();
@@ -166,8 +173,9 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Marks the lock as lost if its lease has expired. Methods call this first, because after a pause of the process, the
-   * program may use the lock before the timer fires.
+   * Marks the lock as lost if it has not been renewed in time, unless it is being released. A timer normally does that.
+   * But after a pause of the process, the program may run before that timer fires, so `signal` and `release` call this
+   * first.
    */
   #noteLapse(): void {
     if (this.#releasing === undefined && leftOf(this.#lease) <= 0) this.#lose();
@@ -175,8 +183,9 @@ export class Lock implements AsyncDisposable {
 
   #lose(why = `it was not renewed in time${this.#trouble}`, cause?: unknown): void {
     this.#stop();
-    // Every call that uses the lock's signal rejects with this same error. So the message must not name any one call's
-    // key, and the `effect` is "unknown", because one of those calls may be a write that has taken effect.
+    // Every call to which the program has passed the lock's `signal` rejects with this same error. So the message must
+    // not name any one call's key. And the `effect`, which says whether a failed call has written anything, is
+    // "unknown", because one of those calls may be a write that has taken effect.
     const reason = new KvorumError("lock-lost", why, { effect: "unknown", cause });
     this.#lost.abort(errorAt(`the lock ${this.name} is lost`, reason));
   }

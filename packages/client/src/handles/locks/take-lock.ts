@@ -24,32 +24,35 @@ export interface LockOptions {
 export interface LockWaitOptions extends LockOptions {
   /**
    * Milliseconds to wait for the lock; by default there is no limit. The last attempt may take up to 250 ms longer.
-   * With 0 there is one attempt, as in `tryLock`.
+   * With 0 there is one attempt, as in `tryLock`, which only the client's usual request timeout limits.
    */
   readonly timeout?: Duration | undefined;
 }
 
 const TTL_DEFAULT_SECONDS = 30;
 /**
- * How many milliseconds the last attempt to acquire a lock may run beyond the timeout. If the program gave up and
- * exited during that attempt's write, the lock could stay taken for a whole TTL.
+ * How many milliseconds the last attempt to acquire a lock may run beyond the timeout of the wait for that lock. The
+ * extra time lets the attempt finish. If the program gave up and exited during that attempt's write, the lock could
+ * stay taken for a whole TTL.
  */
 export const LOCK_GRACE_MS = 250;
 /**
- * Decides which error is reported when the wait for a lock times out. If the last attempt to acquire the lock has been
- * pending for more than this many milliseconds, the error says that there was no response. Otherwise it gives the
- * reason for which the previous attempt failed, such as another holder.
+ * Decides which error is reported if the wait for a lock times out while an attempt to acquire it is still pending. If
+ * that attempt began at least this many milliseconds ago, or is the first one, the error says that there was no
+ * response. Otherwise it gives the reason for which the previous attempt failed, such as another holder. But a write of
+ * the lock that has had no response is reported in either case, since it may have acquired the lock.
  */
 const OBSTACLE_FRESH_MS = 1_000;
 /** The longest delay that `setTimeout` supports. A timer with a longer one fires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /**
- * Tries to acquire a lock. Returns undefined if another holder has it. With a `waiter`, it also returns undefined if
- * another waiter is ahead in the lock's queue.
+ * Tries to acquire a lock, and returns undefined if another holder has it. `waiter` is given if this is one attempt of
+ * a longer wait. The result is then normally undefined too if another waiter is ahead in the lock's queue.
  *
- * If the write succeeds so late that its lease has nearly expired, the lock is released and acquired again. That is
- * repeated until the waiter's deadline, and at least for one default request timeout.
+ * If the write succeeds so late that the lock's TTL has nearly run out, the lock is released and acquired again. That
+ * is repeated until the waiter's deadline, and at least for one default request timeout. After that, the call rejects
+ * with `lock-lost`.
  */
 export async function tryLock(
   locks: LockKeys,
@@ -118,7 +121,10 @@ export async function waitForLock(locks: LockKeys, name: string, options: LockWa
 
 async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: LockOptions): Promise<Lock> {
   const { locks, name, endMs, unanswered } = waiter;
-  /** Why the last attempt has not acquired the lock. It is undefined during the first attempt. */
+  /**
+   * The error that says why the last attempt has not acquired the lock, and is thrown if the wait times out. It is
+   * undefined during the first attempt.
+   */
   let obstacle: unknown;
   const tryInTime = (): Promise<Lock | undefined> =>
     new Promise((resolve, reject) => {
@@ -148,8 +154,9 @@ async function keepTrying(waiter: Waiter, timeout: number, { ttl, signal }: Lock
       if (lock !== undefined) return lock;
       obstacle = new LockHeldError(timeout);
     } catch (error) {
-      // A temporary error ends the wait only in the first attempt. In later attempts the program is waiting for another
-      // holder to release the lock, and must keep waiting through any outage that does not cost that holder the lock.
+      // A temporary error ends the wait only in the first attempt, when `obstacle` is still undefined. In later
+      // attempts the program is already waiting for another holder. That holder may keep the lock through a short
+      // outage, so the wait must survive the outage too.
       if (obstacle === undefined || !locks.isPassing(error)) throw error;
       obstacle = error;
     }

@@ -9,33 +9,35 @@ import { timeOutAfter } from "../../base/waits/time.js";
 import type { Found, LockKeys } from "./lock-keys.js";
 
 /**
- * A waiter polls the lock with random pauses, whose upper bound grows from this many milliseconds to `PAUSE_MAX_MS`.
+ * A program that waits for a lock polls it with random pauses. Their upper bound starts at this many milliseconds, and
+ * grows with the waiting time and the number of waiters ahead, up to `PAUSE_MAX_MS`. A waiter whose deadline is at most
+ * this far away makes its last attempt.
  */
 const PAUSE_FIRST_MS = 3;
 const PAUSE_MAX_MS = 250;
 /**
  * A waiter's pause between two polls of a lock includes this fraction of the time that the waiters ahead of it are
- * expected to take, so that waiters far back in the queue poll less often. The pause also includes the fraction
- * `STILL_SHARE` of the time since the head of the queue last changed.
+ * expected to take, so that waiters far back in the queue poll less often. Once the waiter has joined the lock's queue,
+ * the pause also includes the fraction `STILL_SHARE` of the time since the head of the queue last changed.
  */
 const EXPECTED_SHARE = 0.35;
 const STILL_SHARE = 0.2;
 /**
- * If a lock has no queue of waiters yet, a waiter creates one only after it has waited for this many milliseconds,
- * because a shorter wait is not worth the writes. Also, a queue counts as advancing if its head has changed within this
- * time.
+ * A program that waits for a lock, and sees no other waiters in the lock's queue, joins that queue only after it has
+ * waited for this many milliseconds, because a shorter wait is not worth the writes. Also, if the head of the queue has
+ * changed within this time, the waiters behind the head poll only the queue, and not the lock.
  */
 const SHORT_WAIT_MS = 100;
 const QUEUE_TTL_SECONDS = 60;
 /**
- * The longest that a waiter waits, in milliseconds, for a request on the key that stores the lock's queue. That key has
- * other replicas than the lock's own key, and their being down must not keep the waiter from the lock.
+ * The longest that a waiter waits, in milliseconds, for a request on the key that stores the lock's queue. That key may
+ * have other replicas than the lock's own key, and their being down must not keep the waiter from the lock.
  */
 const QUEUE_PATIENCE_MS = 100;
 
 /**
- * A waiter's ID and its ticket, a number that gives its position. The queue is stored as a JSON object that maps IDs to
- * tickets.
+ * An entry in the queue of those who wait for a lock: a waiter's ID and its ticket, a number that gives its position.
+ * The queue is stored as a JSON object that maps IDs to tickets.
  */
 type QueuedWaiter = readonly [id: string, ticket: number];
 
@@ -54,9 +56,12 @@ export class Waiter {
    */
   #ticket: number | undefined;
   #isListed = false;
-  /** The waiters ahead of this one, starting with the head of the queue. */
+  /** The waiters ahead of this one when it last saw the lock's queue, starting with the head of the queue. */
   #ahead: readonly QueuedWaiter[] = [];
-  /** When the waiter at the head of the queue last changed, or else when this waiter began to wait. */
+  /**
+   * When this waiter last saw the head of the lock's queue change, or else when it began to wait. The longer ago that
+   * is, the less often it polls the lock.
+   */
   #movedMs = performance.now();
   /**
    * The estimated time for the lock's queue to advance by one position, from which the pause between polls is computed.
@@ -71,10 +76,16 @@ export class Waiter {
    */
   #idleMs = 0;
   #lookedMs = 0;
-  /** Whether this waiter has ever seen the lock held, or the queue advance. If not, the waiters ahead may be dead. */
+  /**
+   * Whether this waiter has ever seen the lock held, or the lock's queue advance. If it acquires the lock without
+   * having seen either, it takes the waiters ahead of it for dead, and removes them from the queue.
+   */
   #hasSeenLife = false;
   #hasTried = false;
-  /** The pending request on the queue's key, if any. This promise never rejects. */
+  /**
+   * The pending request, if any, that reads or joins the lock's queue of waiters. No second one is sent meanwhile. This
+   * promise never rejects.
+   */
   #request: Promise<void> | undefined;
 
   constructor(
@@ -82,8 +93,8 @@ export class Waiter {
     readonly name: string,
     readonly endMs: number,
   ) {
-    // The queue's key contains a hash of the lock's name, because the name itself may already have the maximum length
-    // of a key.
+    // The lock's queue of waiters is stored under a key of its own. That key contains a hash of the lock's name,
+    // because the name itself may already have the maximum length of a key.
     this.#key = `_queue/${hashOfText(String(name))}`;
   }
 
@@ -95,16 +106,17 @@ export class Waiter {
   }
 
   /**
-   * Polls the queue and the lock, and joins the queue if this waiter has to wait. Returns the lock's value if it is
-   * held, `"promised"` if another waiter goes first, and undefined if this waiter may try to acquire the lock.
+   * Polls the lock and its queue of waiters, and joins the queue if this waiter has to wait. Returns `"promised"` if
+   * another waiter goes first, the lock's value if the lock was read and is held, and undefined if this waiter may try
+   * to acquire the lock. To spare the lock's replicas, it does not read the lock while the queue ahead is advancing.
    */
   async look(signal: AbortSignal | undefined): Promise<Found | "promised" | undefined> {
     const read = this.#ask(() => this.locks.get(this.#key, signal));
     if (this.#ahead.length > 0) {
       await atMost(QUEUE_PATIENCE_MS, read);
       signal?.throwIfAborted();
-      // While the queue is advancing, only the waiter at its head reads the lock. Reads by all waiters would slow down
-      // the holder's requests.
+      // While the queue is advancing, a waiter that has others ahead of it does not read the lock, except in its last
+      // attempt. Reads by all waiters would slow down the holder's requests.
       if (this.#ahead.length > 0 && this.#stillMs < SHORT_WAIT_MS && !this.#isLastTry) return this.#wait("promised");
     }
     const found = await this.locks.get(this.name, signal);
@@ -116,19 +128,19 @@ export class Waiter {
     this.#lookedMs = nowMs;
     if (this.#isLastTry) return found;
     if (found !== undefined || this.#idleMs < patienceMsAt(this.#ahead.length)) return this.#wait(found ?? "promised");
-    // Join the queue from the second attempt on. Otherwise this waiter might always find the lock free, and always lose
-    // the race to acquire it.
+    // The lock is free, and this waiter may try to acquire it. If it has tried before, it has lost a race, so it joins
+    // the queue. Otherwise it might always find the lock free, never queue, and always lose the race to acquire it.
     if (this.#hasTried) this.#join();
     this.#hasTried = true;
     return undefined;
   }
 
   /**
-   * Removes this waiter from the queue after it has acquired the lock. It also removes the waiters that it has
-   * overtaken, if they seem dead; any that are alive join again. A waiter with a short timeout has not watched them for
-   * long enough to know, and assumes that they are dead if it has never seen the lock held or the queue advance.
-   * Otherwise the dead entries would stay, and every call with a short timeout would wait for them in vain. Never
-   * rejects.
+   * Removes this waiter from the lock's queue after it has acquired the lock. It also removes the waiters that it has
+   * overtaken, if they seem dead because they have left the lock free for too long; any that are alive join again. A
+   * waiter with a short timeout has not watched them for long enough to know, and assumes that they are dead if it has
+   * never seen the lock held or the queue advance. Otherwise the dead entries would stay, and every call with a short
+   * timeout would wait for them in vain. Never rejects.
    */
   leave(): Promise<void> {
     const seemDead = this.#idleMs >= patienceMsAt(1) || !this.#hasSeenLife;
@@ -208,10 +220,11 @@ export class Waiter {
 }
 
 /**
- * How long the lock must stay free before a waiter assumes that the `ahead` waiters before it are dead, and takes the
- * lock. Each position adds two of the longest polling pauses: a waiter ahead may need one to notice the free lock, and
- * this waiter may overestimate by another how long the lock has been free. Only three positions are counted, so the
- * waiters still get the lock in their order if the first two are dead.
+ * How many milliseconds a lock must stay free before a waiter assumes that the `ahead` waiters before it in the lock's
+ * queue are dead, and takes the lock. Each position adds two of the longest polling pauses: a waiter ahead may need one
+ * to notice the free lock, and this waiter may overestimate by another how long the lock has been free. The time stops
+ * growing after three positions. That is enough for the waiters to get the lock in their order if the first one or two
+ * are dead.
  */
 function patienceMsAt(ahead: number): number {
   return ahead === 0 ? 0 : PAUSE_MAX_MS * (0.5 + 2 * Math.min(ahead, 3));

@@ -1,8 +1,8 @@
 /**
- * Computes the backoff of a transaction that has lost a race against another client, and cannot reserve its keys. The
- * pause is a multiple of the time that the failed run took, so slow runs, as on a busy cluster, are also repeated less
- * often. If pauses only grew, the transactions that have lost most often would try least often, and starve. So the
- * pauses shrink again as the transaction uses up its timeout.
+ * Computes the backoff of a transaction that has lost a race against another client, and cannot reserve its keys to
+ * keep other writers away during its next run. The pause is a multiple of the time that the failed run took, so slow
+ * runs, as on a busy cluster, are also repeated less often. If pauses only grew, the transactions that have lost most
+ * often would try least often, and starve. So the pauses shrink again as the transaction uses up its timeout.
  */
 
 const RUNS_MAX = 16;
@@ -13,8 +13,10 @@ const RUNS_MAX = 16;
 const URGENT = 0.5;
 
 /**
- * Returns the random pause before a transaction runs again. `losses` is how often it has lost a race, starting at 1.
- * `runMs` is the duration of its last run, and `ageMs` the time since its first run began.
+ * Returns the random pause before a transaction runs again, after another client has changed a key that it had read.
+ * `losses` is the number of its earlier runs that failed too, at least 1. `runMs` is the duration of its last run, and
+ * `ageMs` the time since its first run began. The pause grows with `losses`, but shrinks as the transaction uses up its
+ * timeout, so that it does not starve.
  */
 export function contentionPauseMs(losses: number, runMs: number, ageMs: number, timeoutMs: number): number {
   const growing = Math.min(timeoutMs / RUNS_MAX, runMs * Math.min(2 ** losses, RUNS_MAX));

@@ -10,17 +10,23 @@ const TURN_MS = 500;
 
 export interface KeyTurn {
   /**
-   * Resolves when the transactions that were queued earlier for these keys have finished. One that is still running
-   * after `TURN_MS` at the head of the queue counts as finished.
+   * Resolves when this transaction may proceed, because the same client's transactions that were queued earlier for any
+   * of its keys have finished. One that is still running `TURN_MS` after it was allowed to proceed counts as finished.
    */
   readonly begun: Promise<void>;
   end(): void;
 }
 
 export class KeyTurns {
-  /** For each key, a promise that resolves when the last transaction in its queue has finished. */
+  /**
+   * For each key, a promise that resolves when the last of this client's transactions that are queued for the key has
+   * finished, or has used up its time (`TURN_MS`). The next transaction on that key waits for this promise.
+   */
   readonly #last = new Map<string, Promise<void>>();
-  /** For each key, a promise that resolves when the last queued transaction that may write it has finished. */
+  /**
+   * Has an entry for each key that one of this client's queued transactions may write: the promise for the end of the
+   * last such transaction. A transaction that has read such a key expects its read to become outdated.
+   */
   readonly #lastWrite = new Map<string, Promise<void>>();
 
   isTaken(names: readonly string[]): boolean {
@@ -32,8 +38,9 @@ export class KeyTurns {
   }
 
   /**
-   * Queues a transaction for all the keys in `names`. It does that in one step, so two transactions can never wait for
-   * each other. `written` lists the keys that the transaction may write.
+   * Queues a transaction behind this client's other transactions on any of the keys in `names`, so that they do not
+   * make each other run again. It joins the queues of all keys in one step, so two transactions can never wait for each
+   * other. `written` lists the keys that the transaction may write.
    */
   take(names: readonly string[], written = names): KeyTurn {
     let end = (): void => {};

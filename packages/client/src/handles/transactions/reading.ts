@@ -29,8 +29,9 @@ export async function sendReads(
   const deleted = await deletedAmong(new Set(operations.map(({ bucket }) => bucket)));
   const others = operations.filter(({ bucket }) => !deleted.includes(bucket));
   const answer = others.length === 0 ? undefined : await send(others);
-  // All reads of a transaction must show the same moment. So check that the buckets that were found deleted are still
-  // deleted after the reads in the other buckets, and start over if one is not.
+  // Keys in the `deleted` buckets are reported as having no value, and the `others` were read afterwards. But all reads
+  // of a transaction must show the same moment. So check that those buckets are still deleted now, and start over if
+  // one has been created again.
   if (answer !== undefined && (await deletedAmong(deleted)).length < deleted.length)
     return sendReads(operations, send, kinds, deadline);
   const hasFailed = (each: Operation): boolean =>

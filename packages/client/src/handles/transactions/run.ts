@@ -25,10 +25,15 @@ import type { Transaction, TransactionPutOptions } from "./transaction.js";
 
 export type Names = Pick<Operation, "bucket" | "key" | "sort">;
 type Place<T> = ConsistentBucket<T> | ConsistentItems<T>;
-/** A key, and what a read has found. */
+/**
+ * A key, with the value and version that a transaction's read has found for it. Both are missing if it has no value.
+ */
 type Found = Names & OperationResult;
 
-/** The properties that a new value inherits from the value that it replaces. */
+/**
+ * The properties that a value which a transaction puts inherits from the value that it replaces, if the transaction has
+ * read or written that one. A `ttl` or `expires` in the put overrides the expiry.
+ */
 interface Kept {
   readonly contentType: string;
   readonly expiry: Expiry;
@@ -45,13 +50,15 @@ export interface RunOptions {
   readonly closed: AbortSignal;
   readonly send: Send;
   /**
-   * The names of the buckets that must be created as ordered buckets if they do not exist yet, for example because the
-   * function uses a sort key in them. The `Run` adds to this set as the function uses buckets.
+   * A transaction makes each bucket strongly consistent at its first use. These are the names of the buckets that it
+   * must then also make ordered, for example because its function uses a sort key in them. The `Run` adds to this set
+   * as the function uses buckets.
    */
   readonly ordered: Set<string>;
   /**
-   * The index declarations (the option `indexes`) of the buckets that the function has used. The `Run` adds to this
-   * set, and the transaction's requests first wait until the client has checked that the cluster has those indexes.
+   * The index declarations (the option `indexes`) of the buckets that the function has used. The `Run`, which is one
+   * execution of the transaction's function, adds to this set, and the transaction's requests first wait until the
+   * client has checked that the cluster has those indexes.
    */
   readonly declarations: Set<Declaration>;
 }
@@ -68,24 +75,27 @@ function namesIn({ bucket, key, sort }: Names): Names {
 
 export class Run implements Transaction {
   /**
-   * The name of a key that another client has changed after this run of the transaction's function read it. If it is
+   * The name of a key that another write has changed after this run of the transaction's function read it. If it is
    * set, the function must run again.
    */
   contested: string | undefined;
   readonly #options: RunOptions;
-  /** Every key that the function has read, written or deleted, by its name. */
+  /**
+   * Every key that the transaction's function has read, written or deleted, by a text that combines its bucket, key and
+   * sort key.
+   */
   readonly named = new Map<string, Names>();
   /**
-   * The items that the function has addressed in two ways: by the key alone, and with the empty sort key. Both forms
-   * share one entry in the other maps, so only one may get sent. A bucket that is not ordered must reject the form with
-   * the sort key, so `finish` sends that separately.
+   * The items that the transaction's function has addressed in two ways: by the key alone, and with the empty sort key.
+   * Both forms mean the same item, and share one entry in the maps of reads and writes, so perhaps only the first form
+   * is sent. But a bucket that is not ordered must reject any sort key, so `finish` sends the second form separately.
    */
   readonly #twiceNamed = new Map<string, Names>();
   readonly #reads = new Map<string, Found>();
   readonly #writes = new Map<string, Promise<Operation>>();
   /**
-   * The content type and expiry from the function's last write of each key, which a further put inherits. The entry is
-   * undefined after a delete.
+   * The content type and expiry from the last write of each key by the transaction's function. A further put of the key
+   * inherits them, unless it sets an expiry itself. The entry is undefined after a delete.
    */
   readonly #given = new Map<string, Kept | undefined>();
   /**
@@ -94,20 +104,24 @@ export class Run implements Transaction {
    */
   readonly #sources = new Map<string, Source>();
   /**
-   * The keys that were read in advance (`preload`) because the previous run of the function used them. They belong to
-   * the same snapshot as `#reads`, and are added to it when the function asks for them.
+   * The keys that were read in advance (`preload`), because the previous, failed run of the transaction's function read
+   * them. An entry is copied to `#reads`, the reads that the commit checks, only when the function asks for its key.
+   * The map is cleared before a further request reads a later snapshot.
    */
   readonly #spare = new Map<string, Found>();
-  /** Each key that the function has tried to read. If the function must run again, `preload` reads them all at once. */
+  /**
+   * Each key that the transaction's function has asked to read from the cluster, except those whose read failed for
+   * another reason than a concurrent change. If the function must run again, `preload` reads them all in one request.
+   */
   readonly #asked = new Map<string, Names>();
-  /** The keys that the function has asked for, and that the next request will read. */
+  /** The keys for which the transaction's function has called `get`, and which the next request will read together. */
   readonly #wanted = new Map<string, Names>();
   /**
-   * The last request for keys. Requests are sent one after the other, because each checks the versions that the earlier
-   * ones have read.
+   * The transaction's latest request that reads keys. These requests are sent one after the other, because each checks
+   * the versions that the earlier ones have read.
    */
   #reading: Promise<void> = Promise.resolve();
-  /** The calls of `get` that have not settled. */
+  /** The calls of `get` that have not settled. `finish` waits for them, in case the function has not. */
   readonly #getting = new Set<Promise<unknown>>();
   #isFetching = false;
   #hasReturned = false;
@@ -119,16 +133,17 @@ export class Run implements Transaction {
   }
 
   /**
-   * Whether the next run can probably read all of this run's keys in one request (`preload`), judging by the size of
-   * their values.
+   * If the transaction's function has to run again: whether the keys that this run has read can probably be fetched in
+   * advance in one request (`preload`), judging by the size of their values. False if it has read none.
    */
   get canBePreloaded(): boolean {
     return this.#asked.size > 0 && valueBytesOf([...this.#reads.values()]) <= sharedLimits.transactionBytesMax / 2;
   }
 
   /**
-   * Reads, in one snapshot, all keys that the `earlier` run asked for before it had to be repeated. A function that
-   * reads one key after another then gets them without further requests, so it cannot fail again between two reads.
+   * Prepares a repeated run of the transaction's function, by reading in one request all keys that the `earlier` run
+   * asked for. A function that reads the same keys one after another then needs no further requests, so a concurrent
+   * write cannot make it fail between two reads. Nothing is read if the values are too large for one request.
    */
   async preload(earlier: Run, send: Send): Promise<void> {
     if (!earlier.canBePreloaded) return;
@@ -146,8 +161,8 @@ export class Run implements Transaction {
   get<T>(place: Place<T>, key: Key, options: object = {}): Promise<T | undefined> {
     const getting = this.#get(place, key, options);
     const forget = (): boolean => this.#getting.delete(getting);
-    // Concurrent reads fail together, but the function stops at the first that it awaits. Handle the others here, or
-    // they would end the process as unhandled rejections.
+    // Concurrent reads fail together, but the transaction's function stops at the first one that it awaits. So attach a
+    // rejection handler to each read here, or the others would end the process as unhandled rejections.
     getting.then(forget, forget);
     this.#getting.add(getting);
     return getting;
@@ -169,7 +184,8 @@ export class Run implements Transaction {
     // Validate the expiry now, so that the error is thrown by the program's `put`, and not by the commit.
     expiryOf({ ttl: secondsOf(ttl), expires });
     const name = nameOf(names);
-    // As in `update`, a value that the run has read or written keeps its content type and its expiry.
+    // As in `update`, a key that this run of the transaction's function has already read or written keeps its expiry,
+    // unless the put sets one. It also keeps its content type, if the codec can write that type.
     const held = heldFrom(this.#reads.get(name));
     const kept = this.#given.has(name) ? this.#given.get(name) : held && { ...held, expiry: keeping(held.expires) };
     const contentType = contentTypeOf(registers.codec, kept === undefined ? [] : [kept]);
@@ -211,8 +227,9 @@ export class Run implements Transaction {
    */
   async sendChecked(operations: readonly Operation[], send: Send): Promise<Transacted["results"]> {
     const { failed, results } = await send(operations);
-    // If several keys have changed, take the smallest name, so that all clients choose the same key, in whichever order
-    // they use them. That key selects the member that queues the clients' next attempts.
+    // If several keys have changed, take the smallest name, so that competing clients choose the same key, in whichever
+    // order they use the keys. If the next run reserves its keys against other writers, a hash of that name selects the
+    // member that it asks. So these clients all ask the same member, which lets them go one after another.
     this.contested ??= failed.map((at) => nameOf(operations[at] as Operation)).toSorted()[0];
     return results;
   }
@@ -230,9 +247,10 @@ export class Run implements Transaction {
   }
 
   /**
-   * Ends a run whose function has returned, after waiting for the reads that the function has not awaited. If code that
-   * continues after such a read uses the transaction, this throws. Those late calls do not throw themselves, because
-   * nobody awaits their promise, and an unhandled rejection would end the process.
+   * Called when the transaction's function has returned. It waits for the reads that the function has not awaited, and
+   * then ends this run. If code that continued after such a read has used the transaction meanwhile, this method
+   * throws. That late use does not throw itself, because nobody awaits the code's promise, and an unhandled rejection
+   * would end the process.
    */
   async finish(): Promise<void> {
     this.#hasReturned = true;

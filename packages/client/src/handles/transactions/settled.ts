@@ -1,7 +1,7 @@
 /**
  * Retries one request of a transaction until the transaction's deadline, in two cases: if other transactions were
- * holding its keys, or if it is a commit whose outcome is unknown. The commit's idempotency key makes that safe
- * (I379).
+ * holding its keys, or if it is a commit whose outcome is unknown. The commit's idempotency key makes that safe (I379).
+ * The retries also end after `REPEAT_MAX_MS`, before the cluster forgets that key, and at a permanent error.
  */
 import { KvorumError, TimeoutError } from "../../base/errors.js";
 import { isPassing, REPEAT_MAX_MS } from "../../base/retryable.js";
@@ -28,7 +28,8 @@ export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wai
       const isConflict = error.code === "transaction-conflict";
       if ((isInDoubt || isConflict) && isPassing(error) && now() + 2 * PAUSE_MS < endMs) continue;
       if (!isInDoubt) throw error;
-      // An earlier attempt may have committed, so the `effect` is "unknown", even if the last attempt has had none.
+      // An earlier attempt may have committed. So the error's `effect`, which tells the program whether anything was
+      // written, is "unknown", even if the last attempt has certainly written nothing.
       const last = error instanceof TimeoutError ? deadline.over("write") : error;
       throw Object.defineProperty(last, "effect", { value: "unknown" });
     }

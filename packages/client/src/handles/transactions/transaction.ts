@@ -45,8 +45,8 @@ export interface TransactionPutOptions {
 }
 
 /**
- * The options of `kv.transaction`. `timeout` covers all runs of the function, and is 30,000 ms by default. Each single
- * request is limited by the client's timeout, but is retried if other transactions were holding its keys, or if its
- * outcome is unknown.
+ * The options of `kv.transaction`. `timeout` covers all runs of the function, and is by default 30,000 ms, or the
+ * client's timeout if that is longer. Each single request is limited by the client's timeout, but is retried if other
+ * transactions were holding its keys, or if it is a commit whose outcome is unknown.
  */
 export interface TransactionOptions extends CallOptions {}

@@ -65,15 +65,17 @@ export class Transactions {
           declarations,
         );
     // Queues the commit behind this client's other transactions on the same keys, because overlapping commits would
-    // keep the members busy with waits and aborts. Returns false if one of those may write a key that this run has
-    // read, so that the function should run again instead.
+    // keep the members busy with waits and aborts. Returns false if one of those may write a key that this run of the
+    // transaction's function has read, so that the function should run again instead. A transaction is queued only
+    // once, so after that this always returns true.
     const mayCommit = async (run: Run): Promise<boolean> => {
       if (turn !== undefined) return true;
       const names = [...run.named.keys()];
       const isTaken = this.#turns.isTaken(names);
       const wouldLose = this.#turns.mayChange(run.namesRead);
-      // If the function is going to run again, it may then write other keys than this time. So tell the queue that any
-      // key it has used may be written.
+      // With `wouldLose`, the transaction's function is going to run again, and may then write other keys than this
+      // time. So tell the queue of this client's transactions that every key which the function has used may be
+      // written.
       turn = this.#turns.take(names, wouldLose ? names : run.namesWritten);
       if (wouldLose) return false;
       if (isTaken) await deadline.within("turn", turn.begun);
@@ -95,12 +97,14 @@ export class Transactions {
         isWriter ||= run.namesWritten.length > 0;
         turn ??= this.#turns.take([...run.named.keys()]);
         // Faster writers could keep changing a key between this transaction's reads and its commit, so that it never
-        // commits. So the next run reserves its keys, which makes other writers wait from its reads until its commit.
+        // commits. So the next run reserves its keys, which makes other writers wait from its reads until its commit,
+        // for up to a second. That is done only if the transaction writes, and its keys can be read in one request.
         const contested = isWriter && run.canBePreloaded ? run.contested : undefined;
         reservation = contested === undefined ? undefined : new Reservation(this.transport, contested, reservation);
-        // The first failed run may have lost to another transaction of this client, so wait for those that are queued
-        // ahead on the same keys. Later runs have lost to other clients, so back off. If the next run reserves its
-        // keys, no pause is needed, because the member that grants the reservation queues its read.
+        // The first run may have failed because of another transaction of this client, so wait for those that are
+        // queued ahead on the same keys. After that wait, a further failure is probably due to other clients, so back
+        // off. If the next run reserves its keys against other writers, no pause is needed, because the member that
+        // grants the reservation queues that run's read.
         const nowMs = now();
         if (losses === 0) await deadline.within("turn", turn.begun);
         else if (reservation === undefined)
