@@ -1,2 +1,4 @@
-/** `kvorum/express-session`: the client's adapter, for projects that install only this package. */
+/**
+ * `kvorum/express-session`: re-exports the client's session store for Express, for projects that install only `kvorum`.
+ */
 export * from "@kvorum/client/express-session";

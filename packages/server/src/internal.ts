@@ -1,4 +1,7 @@
-/** What the simulator needs to serve tables at its members. This entry promises nothing (decision 28). */
+/**
+ * `kvorum/internal`: what the simulator needs to serve DynamoDB tables on its nodes. These exports are not a stable
+ * API, and may change in any release (decision 28).
+ */
 export { Expirer } from "./dynamodb/api/items/expirer.js";
 export { ReadRoom } from "./network/http/reading.js";
 export { Catalog } from "./dynamodb/catalog/catalog.js";

@@ -1,2 +1,2 @@
-/** `kvorum/keyv`: the client's adapter, for projects that install only this package. */
+/** `kvorum/keyv`: re-exports the client's storage adapter for Keyv, for projects that install only `kvorum`. */
 export * from "@kvorum/client/keyv";

@@ -1,2 +1,2 @@
-/** `kvorum/unstorage`: the client's adapter, for projects that install only this package. */
+/** `kvorum/unstorage`: re-exports the client's driver for unstorage, for projects that install only `kvorum`. */
 export * from "@kvorum/client/unstorage";

@@ -3,8 +3,8 @@
 let lastReading: NodeJS.MemoryUsage | undefined;
 
 /**
- * On Linux, Node.js opens a file in `/proc` for each reading, and throws if it cannot. This then returns the previous
- * reading.
+ * Like `process.memoryUsage`. On Linux, Node.js opens a file in `/proc` for each reading, and throws if it cannot, as
+ * when no file descriptor is free. This function then returns the previous reading, if there is one.
  */
 export function memoryUsage(): NodeJS.MemoryUsage {
   try {

@@ -7,11 +7,17 @@ import { compute, type Computation, type Primitives, type Steps } from "@kvorum/
 import { asked } from "./node-failure.js";
 import { requestQueue } from "./request-queue.js";
 
-/** The time that all paced steps together may take in one turn of the event loop. */
+/**
+ * The time budget of each turn of the event loop for the steps that were passed to `paced`. Once they have used it up,
+ * further steps wait for a later turn.
+ */
 const SLICE_MS = 10;
 
 const waiting: (() => void)[] = [];
-/** The time that paced steps have taken in this turn of the event loop. Undefined until the turn's first step. */
+/**
+ * The time that the steps passed to `paced` have taken in this turn of the event loop. Undefined until the turn's first
+ * step.
+ */
 let spentMs: number | undefined;
 
 function runWaiting(): void {
@@ -19,8 +25,8 @@ function runWaiting(): void {
     if (spentMs === undefined) setImmediate(nextTurn);
     const beforeMs = spentMs ?? 0;
     const fromMs = performance.now();
-    // While a step runs, the slice counts as used up. So if the step calls `paced`, the new step is queued instead of
-    // running inside it.
+    // While a step runs, this turn's time budget counts as used up. So if the step calls `paced`, the new step is
+    // queued instead of running inside it.
     spentMs = Infinity;
     waiting.shift()?.();
     spentMs = beforeMs + performance.now() - fromMs;
@@ -28,7 +34,8 @@ function runWaiting(): void {
 }
 
 function nextTurn(): void {
-  // After a very long step, skip one more turn, so that the event loop reads its sockets twice before the next step.
+  // If the steps of the last turn took far longer than their budget, the next turn runs none, so that the event loop
+  // reads its sockets twice before the next step.
   if ((spentMs ?? 0) > 4 * SLICE_MS) {
     spentMs = SLICE_MS;
     return void setImmediate(nextTurn);
@@ -42,8 +49,8 @@ function nextTurn(): void {
 export const hasPacedWork = (): boolean => waiting.length > 0;
 
 /**
- * Runs `step` at once if this turn of the event loop has time left in its slice, and otherwise in a later turn. Steps
- * run in the order of the calls.
+ * Runs `step`, a part of some long work, without starving other requests: at once if this turn of the event loop has
+ * time left for such steps (`SLICE_MS`), and otherwise in a later turn. Steps run in the order of the calls.
  */
 export function paced<T>(step: () => T | Promise<T>): Promise<T> {
   return new Promise((resolve) => {
@@ -60,8 +67,9 @@ export async function withPauses<T>(steps: Steps<T>): Promise<T> {
 }
 
 /**
- * Runs a computation in a worker process if its input is large, and otherwise on the main thread, {@link paced}. The
- * computation must be listed in runtime/workers/computations.ts.
+ * Runs a computation, such as a merge, in a worker process if its input is large and the node has workers. Otherwise it
+ * runs on the main thread, where {@link paced} shares the time with other work. The computation must be listed in
+ * runtime/workers/computations.ts.
  * @throws NodeFailure
  */
 export function computed<Input, Result>(
@@ -70,6 +78,7 @@ export function computed<Input, Result>(
   input: Input,
 ): Promise<Result> {
   const run = (): Promise<Result> => asked((reply) => void compute(primitives, computation, input, reply));
-  // A node without workers is a simulated one or a test's. Pacing would let the real clock influence its virtual time.
+  // A node without worker processes is a simulated one or a test's. It does not use `paced`, which measures real time,
+  // and so would let the real clock influence the node's virtual time.
   return primitives.offload === undefined ? run() : paced(run);
 }

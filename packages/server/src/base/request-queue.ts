@@ -1,10 +1,12 @@
 /**
- * Keeps the turns of the event loop short while clients ask for more than the node can do (I1100 to I1102, decision 80).
+ * Keeps the turns of the event loop short while clients ask for more than the node can do (I1100 to I1102, decision
+ * 80).
  *
- * Node.js accepts one connection on each port in a turn, but reads all open ones. If every request began as it was read,
- * a few hundred connections would make a turn last 300 ms, and the node would accept three connections a second. So only
- * a few requests begin in one turn, and none while connections wait to be accepted. The others wait here, where their
- * waiting time is known. Health checks and the messages of members do not queue.
+ * Node.js accepts one connection on each port in a turn, but reads all open ones. If every request began as it was
+ * read, a few hundred connections would make a turn last 300 ms, and the node would accept three connections a second.
+ * So only a few requests begin in one turn, and for a limited time none while connections wait to be accepted. The
+ * others wait here, where their waiting time is known. Health checks and the messages of members do not go through this
+ * queue.
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "node:timers";
@@ -18,19 +20,25 @@ export const LISTEN_BACKLOG = limits.httpConnectionsMax;
 
 /**
  * The number of connections whose requests may begin in one turn of the event loop. Requests of one turn share their
- * messages to other members, but a larger number would save no further ones.
+ * messages to other members, but a larger number would save no further messages.
  */
 export const BEGUN_IN_A_TURN = 16;
 /**
- * The number of late requests that are refused in one turn. Refusals have a quota of their own, so that clients which
- * retry at once cannot displace all useful work.
+ * How many requests that have waited too long in the queue may be refused in one turn of the event loop. Refusals have
+ * a quota of their own, so that clients which retry at once cannot displace all useful work.
  */
 const REFUSED_IN_A_TURN = 48;
-/** A continuous stream of new connections holds waiting requests back for at most this long. */
+/** Queued requests are held back while new connections keep being accepted, but for at most this long at a time. */
 const ACCEPTING_MS = 250;
-/** If accepting connections has gone on for longer than this, the requests of other members are held back too. */
+/**
+ * If the process has been accepting connections for longer than this, it also pauses reading the requests of other
+ * members, which otherwise bypass the queue of requests.
+ */
 const CROWDED_MS = 10;
-/** A wait up to this long is not taken as a sign of overload. */
+/**
+ * A wait in the queue of requests up to this long is not taken as a sign of overload. No request is refused for it,
+ * however short its timeout is.
+ */
 const BRIEF_MS = 100;
 
 export const WAITED_TOO_LONG = {
@@ -42,7 +50,8 @@ export const WAITED_TOO_LONG = {
 
 /**
  * Whether a request has waited so long that it is refused. One that has used up half of its timeout would probably time
- * out after its work was done. During a flood, a much shorter wait is too long (decision 115).
+ * out after its work was done. During a flood, when requests keep arriving faster than they are served, a much shorter
+ * wait is too long (decision 115). A wait of at most `BRIEF_MS` never is.
  */
 export function isTooLate(waitedMs: number, timeoutMs: number): boolean {
   if (waitedMs <= BRIEF_MS) return false;
@@ -58,9 +67,14 @@ export interface Waiter {
 }
 
 class RequestQueue {
-  /** A counter that rises at the end of each turn of the event loop in which the queue was used. */
+  /**
+   * A counter that rises at the end of each turn of the event loop in which the queue was used. By it, a connection can
+   * tell whether it was already let through in the current turn.
+   */
   turn = 0;
-  /** Counts the connections that were accepted, and the requests that have begun after waiting here. */
+  /**
+   * How many connections were accepted, plus how many requests have begun after waiting in this queue, since the start.
+   */
   taken = 0;
   readonly watch = new FloodWatch();
   readonly #waiting = new Set<Waiter>();
@@ -69,27 +83,34 @@ class RequestQueue {
   #places = BEGUN_IN_A_TURN;
   #hasAccepted = false;
   #acceptingSinceMs: number | undefined;
-  /** Since when there have been connections or requests waiting at all times. Undefined while none waits. */
+  /**
+   * Since when, without a break, connections have been accepted or requests have been waiting. Undefined while neither
+   * is so.
+   */
   #busySinceMs: number | undefined;
   #endComes = false;
 
   /**
    * Whether the queue has been busy for so long that a client which closes its connection before its request begins has
-   * probably given up. The request's own wait does not show that, because the operating system does not say how long
-   * the connection was in its backlog.
+   * probably given up. The request's own time in this queue does not show that, because the operating system does not
+   * say how long the connection had waited to be accepted.
    */
   get isBehind(): boolean {
     return this.#busySinceMs !== undefined && performance.now() - this.#busySinceMs > BRIEF_MS;
   }
 
-  /** Whether connections have been waiting to be accepted for longer than {@link CROWDED_MS}. */
+  /**
+   * Whether the process has been accepting new connections in every turn of the event loop for longer than
+   * {@link CROWDED_MS}, which shows that many are waiting.
+   */
   get isCrowded(): boolean {
     return this.#acceptingSinceMs !== undefined && performance.now() - this.#acceptingSinceMs > CROWDED_MS;
   }
 
   /**
-   * The listener for a server's `connection` event. It holds requests back, because only a turn without a new
-   * connection shows that no further one is waiting to be accepted.
+   * The listener for a server's `connection` event. It keeps queued requests from beginning until a turn of the event
+   * loop passes without a new connection, or `ACCEPTING_MS` are over. Only such a turn shows that no further connection
+   * is waiting to be accepted.
    */
   readonly accepted = (): void => {
     this.taken++;
@@ -101,8 +122,8 @@ class RequestQueue {
   };
 
   /**
-   * Tries to begin a request at once, within this turn's quota. If it returns false, the caller must {@link add} the
-   * request to the queue.
+   * Whether a request may begin at once: none is waiting before it, and the quota for this turn of the event loop has
+   * room, which it then takes. If this returns false, the caller must {@link add} the request to the queue.
    */
   pass(): boolean {
     if (this.#places === 0 || this.#waiting.size > 0) return false;
@@ -126,8 +147,8 @@ class RequestQueue {
   }
 
   /**
-   * Runs `step` now, or, while connections are being accepted, once that has ended. It is for other work that would
-   * make the turns long.
+   * Runs `step` now or, while new connections keep being accepted, once queued requests may begin again. It is for work
+   * other than requests that would make the turns of the event loop long, and so slow down the accepting.
    */
   afterAccepting(step: () => void): void {
     if (this.#acceptingSinceMs === undefined) step();

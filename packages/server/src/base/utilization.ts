@@ -6,8 +6,8 @@ import { performance } from "node:perf_hooks";
 
 const MEASURED_MS = 100;
 /**
- * The length of the next measurement after a time without calls. It is short, because a measurement of that idle time
- * says nothing about the requests that arrive now.
+ * The length of the next measurement of the event loop's utilization, if nobody has asked for the figure for a while.
+ * It is short, because the figure for that quiet time says nothing about the requests that arrive now.
  */
 const AFTER_PAUSE_MS = 10;
 

@@ -1,11 +1,11 @@
-/** The values of `--cors-origin`: how they may be written, and which pages they allow. */
+/** The values of `--cors-origin`: how they may be written, and which web pages they allow to use the node. */
 
 export const ORIGIN_FORMS =
   "an origin without a path, such as https://app.example, https://*.app.example, http://127.0.0.1:3000 or capacitor://localhost";
 
 /**
  * URL schemes that `--cors-origin` refuses, because they identify no web page: all local files share one origin, and
- * `ws:`, `wss:` and `ftp:` are only addresses that a page calls.
+ * `ws:`, `wss:` and `ftp:` are only addresses that a page connects to.
  */
 const NOT_OF_PAGES = new Set(["file:", "ws:", "wss:", "ftp:"]);
 
@@ -21,8 +21,8 @@ export function normalizedOrigin(written: string): string | undefined {
 }
 
 /**
- * The warning for an origin with a misplaced or too broad `*`, which matches no page; undefined for a valid origin. It
- * is not an error, because the node's other origins must keep working.
+ * The warning for a value of `--cors-origin` with a misplaced or too broad `*`, which is ignored and so allows no page;
+ * undefined for a valid origin. It is not an error, because the node's other origins must keep working.
  */
 export function wildcardProblem(origin: string): string | undefined {
   if (!origin.includes("*") || /^[^:]+:\/\/\*\.(localhost|[^*.:]+(\.[^*.:]+)+)(:\d+)?$/.test(origin)) return undefined;

@@ -14,7 +14,10 @@ interface Mount {
   readonly group: string;
 }
 
-/** The lowest memory limit of the process's cgroup and of its ancestors, in bytes; Infinity if there is none. */
+/**
+ * The lowest memory limit of the process's cgroup and of its ancestors, in bytes; Infinity if there is none. `root` is
+ * the directory that holds `proc` and `sys`, normally `/`.
+ */
 export function cgroupMemoryLimit(root: string): number {
   const limits: number[] = [];
   for (const line of textOf(root, "proc/self/cgroup").split("\n")) {
@@ -57,7 +60,8 @@ function foldersOf(group: string, mount: Mount): string[] {
   const names = namesIn(group);
   const top = namesIn(mount.group);
   const below = top.every((name, at) => name === names[at]) ? names.slice(top.length) : names;
-  // The group is outside of the process's cgroup namespace, so the mount shows neither it nor a parent.
+  // A `..` means that the process's cgroup is outside of its cgroup namespace, so the mount shows neither that group
+  // nor a parent of it.
   if (below.includes("..")) return [];
   return [mount.point, ...below.map((_, at) => join(mount.point, ...below.slice(0, at + 1)))];
 }
@@ -66,7 +70,10 @@ function namesIn(path: string): string[] {
   return path.split("/").filter((name) => name !== "");
 }
 
-/** `mountinfo` writes spaces and backslashes as octal numbers. The names of systemd's units often have backslashes. */
+/**
+ * Decodes a field of `/proc/self/mountinfo`, which writes spaces and backslashes as octal numbers. The names of
+ * systemd's units often have backslashes.
+ */
 function unescaped(field: string): string {
   return field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }

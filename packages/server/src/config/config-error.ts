@@ -1,8 +1,8 @@
 /** The error for an invalid configuration. */
 
 /**
- * The node cannot start with this configuration. The message is one line that names the setting, where its value comes
- * from, and what is allowed. The command line exits with 2.
+ * A setting or an option is invalid, so the node cannot start, or the command cannot run. The message says which one
+ * and, where it can, where its value comes from and what is allowed. The command line exits with 2.
  */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";

@@ -6,9 +6,9 @@ import { ConfigError } from "./config-error.js";
 import { savedText } from "./typed-text.js";
 
 /**
- * These patterns replace with spaces what the parsers would refuse: no-break spaces, which come with text copied from a
- * web page, and in JSON also comments and trailing commas. Their first group matches string literals, which must stay
- * as they are.
+ * These patterns find what the parsers of config files would refuse, so that it can be replaced with spaces: no-break
+ * spaces, which come with text copied from a web page, and in JSON also comments and trailing commas. Their first group
+ * matches string literals, which must stay as they are.
  */
 const TOML_SPACE = /("(?:[^"\\\n]|\\.)*"|'[^'\n]*')|\u00a0/g;
 const JSON_SPACE = /("(?:[^"\\\n]|\\.)*")|\u00a0|\/\/.*|\/\*[^]*?\*\//g;

@@ -1,6 +1,6 @@
 /**
- * Makes a node safe by default: it listens for other machines only if it requires tokens and uses TLS, or if its
- * operator has passed `--insecure` (I162).
+ * Makes a node safe by default: it listens on an address that other machines can reach only if it requires both tokens
+ * and TLS, or if its operator has passed `--insecure` (I162).
  */
 import { formatAddress, isLoopback, type Address } from "./address.js";
 import { ConfigError } from "./config-error.js";
@@ -19,7 +19,11 @@ export function isExposed(config: Exposure): boolean {
   return isOpenToProxy(config) || (addressForOthers(config) !== undefined && missing(config).length > 0);
 }
 
-/** @throws ConfigError if the node would be exposed and `insecure` is not set */
+/**
+ * Refuses a configuration in which other machines could use the node without a token, or read its traffic, unless
+ * `insecure` is set.
+ * @throws ConfigError
+ */
 export function refuseExposure(config: Exposure): void {
   const address = addressForOthers(config);
   const lacks = missing(config);
@@ -32,8 +36,8 @@ export function refuseExposure(config: Exposure): void {
 }
 
 /**
- * Whether `--http-hosts` lets other machines in through a proxy without a token. TLS is not required here, because the
- * proxy may provide it.
+ * Whether the node would serve other machines without a token through a proxy, whose host name `--http-hosts` allows.
+ * TLS is not required here, because the proxy may provide it.
  */
 function isOpenToProxy(config: Exposure): boolean {
   return (config.httpHosts ?? []).length > 0 && missing(config).includes(REQUIRE_AUTH);

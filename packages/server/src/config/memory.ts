@@ -7,8 +7,8 @@ import { formatSize } from "./size.js";
 
 const MIB = 1024 * 1024;
 /**
- * The memory that a node needs in addition to its `--memory` budget: for Node.js itself, and for the index of a million
- * keys.
+ * An estimate of the memory that a node needs in addition to its `--memory` budget, which covers caches and buffers:
+ * for Node.js itself, and for the index of a million keys.
  */
 const BESIDE_BYTES = 192 * MIB;
 
@@ -25,9 +25,10 @@ export function availableMemory(root = "/", machineBytes = totalmem()): Availabl
 }
 
 /**
- * The default `--memory` budget, in bytes, for each of `nodes` that share the available memory. At least half is left
- * for the index of keys and the operating system's page cache. On a machine the budget ends at `MEMORY_BYTES_AMPLE`,
- * because other programs need memory too. In a large container it grows to a quarter of the limit.
+ * The default `--memory` budget for caches and buffers, in bytes, for each of `nodes` that share the available memory.
+ * It leaves at least half of a node's part for the index of keys and the operating system's page cache, and at least
+ * `BESIDE_BYTES`, but it is never below `MEMORY_BYTES_MIN`. It is capped at `MEMORY_BYTES_AMPLE`, because other
+ * programs on a machine need memory too. In a container, the cap is a quarter of the node's part if that is more.
  */
 export function defaultMemory({ bytes, of }: AvailableMemory, nodes = 1): number {
   const own = bytes / nodes;
@@ -36,8 +37,9 @@ export function defaultMemory({ bytes, of }: AvailableMemory, nodes = 1): number
 }
 
 /**
- * Returns a warning if `nodes` with this budget each leave too little memory for Node.js and the index of keys.
- * @throws ConfigError if a single budget exceeds the available memory
+ * Returns a warning if `nodes` nodes, each with `budgetBytes` for its caches and buffers, leave too little of the
+ * available memory for Node.js and the index of keys.
+ * @throws ConfigError if a single node's budget exceeds the available memory
  */
 export function checkMemory(budgetBytes: number, available: AvailableMemory, nodes = 1): string | undefined {
   if (nodes * (budgetBytes + BESIDE_BYTES) <= available.bytes) return undefined;

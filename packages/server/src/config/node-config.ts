@@ -13,22 +13,24 @@ export interface NodeConfig {
   readonly name: string;
   readonly data: string;
   readonly zone: string;
-  /** Move this member to `zone` if it has joined its cluster in another zone. */
+  /**
+   * Moves this member to `zone`, its failure domain, if it has joined its cluster in another zone (`--change-zone`).
+   */
   readonly changesZone?: boolean;
   /**
    * The member's share of the data, relative to the others. If it is not set, a new member gets the default, and an
    * existing one keeps its weight.
    */
   readonly weight?: number;
-  /** Change this member's weight to `weight` if it has joined its cluster with another one. */
+  /** Changes this member's weight, its share of the data, to `weight` if it has joined its cluster with another one. */
   readonly changesWeight?: boolean;
   readonly http: Address;
   readonly listen: Address;
   /** The address of the DynamoDB API. Without it, that API is not served. */
   readonly dynamodb?: Address;
   /**
-   * What the operator declares to provide outside of Kvorum: encrypted disks, or backups. DynamoDB tables then accept
-   * and report those settings.
+   * What the operator declares to provide outside of Kvorum: encrypted disks, or backups. The DynamoDB API then accepts
+   * and reports the table settings for encryption and for point-in-time recovery.
    */
   readonly dynamodbProvided?: readonly ("encryption" | "recovery")[];
   /** The AWS account id in ARNs. Without it, one is derived from the cluster's id. */
@@ -37,7 +39,7 @@ export interface NodeConfig {
   readonly advertise: Address | undefined;
   readonly httpAdvertise: Address | undefined;
   readonly seeds: readonly Address[];
-  /** Further host names by which HTTP clients may address this node. */
+  /** Host names by which HTTP clients may address this node besides its own, such as that of a load balancer. */
   readonly httpHosts: readonly string[];
   /** Origins of web pages that may use this node. */
   readonly corsOrigins: readonly string[];
@@ -47,12 +49,18 @@ export interface NodeConfig {
    */
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
-  /** Require a token for every request. */
+  /**
+   * Turns on authentication with tokens. Once one node has started with this, it applies to the whole cluster
+   * permanently.
+   */
   readonly auth: boolean;
   /** The directory with this node's TLS certificate. Undefined to run without TLS. */
   readonly tls: string | undefined;
   readonly tlsOptional: boolean;
-  /** Other machines may use this node without tokens or TLS. */
+  /**
+   * Lets the node start although other machines could use it without a token, or read its traffic. It also lets the
+   * node's links connect to other machines without TLS.
+   */
   readonly insecure: boolean;
   readonly joinToken: string | undefined;
   readonly newAdminToken: boolean;
@@ -62,7 +70,11 @@ export interface NodeConfig {
   readonly handoffIntervalMs: number;
   readonly hintTtlMs: number;
   readonly slowRequestMs: number;
-  /** After the node is told to stop, it keeps serving until no request has arrived for this long. */
+  /**
+   * After the node is told to stop, it keeps serving until clients have sent no HTTP request for this long, so that
+   * they can move to other nodes. Health checks and the like do not count. If requests keep coming, the node stops
+   * after a fixed multiple of this time.
+   */
   readonly drainMs: number;
   readonly logFormat: LogFormat;
   readonly logLevel: LogLevel;
@@ -78,7 +90,10 @@ export interface NodeConfig {
    * memory.
    */
   readonly memoryBytes?: number | undefined;
-  /** The memory for the sorted index. It overrides that index's share of `memoryBytes`. */
+  /**
+   * The memory for the sorted index, which serves ranges, listings and secondary indexes. If it is set, it overrides
+   * that index's share of `memoryBytes`.
+   */
   readonly orderBytes?: number | undefined;
   readonly requestTimeoutMs: number;
   readonly valueBytesMax: number;

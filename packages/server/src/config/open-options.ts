@@ -21,8 +21,8 @@ export interface NodeOptions {
   /** The node's name (default `n1`). A data directory must always be opened under the same name. */
   readonly name?: string | undefined;
   /**
-   * The address at which other nodes and clients reach this node. Without it the node runs alone: it opens no peer
-   * port, and connects only to the sites of its links.
+   * The address of the peer port, at which other nodes and clients reach this node. Without it the node runs alone: it
+   * opens no peer port, and connects only to the other clusters that its `links` name.
    */
   readonly listen?: string | undefined;
   /** The address for HTTP, including metrics. Without it the node does not serve HTTP. */
@@ -41,7 +41,7 @@ export interface NodeOptions {
    * directory bootstraps its own cluster.
    */
   readonly seeds?: readonly string[] | undefined;
-  /** Further host names by which HTTP clients reach this node, such as a load balancer's. */
+  /** Host names by which HTTP clients reach this node besides its own, such as a load balancer's. */
   readonly httpHosts?: readonly string[] | undefined;
   /** Origins of web pages that may use this node over HTTP, such as `https://app.example`. */
   readonly corsOrigin?: readonly string[] | undefined;
@@ -52,8 +52,8 @@ export interface NodeOptions {
    */
   readonly weight?: number | undefined;
   /**
-   * Applies `weight` to a node that has joined with another weight, which moves replicas. Without this option, the node
-   * keeps its weight.
+   * Applies the option `weight` to a node that has joined its cluster with another weight, which moves replicas.
+   * Without `changeWeight`, the node keeps the weight that it has.
    */
   readonly changeWeight?: boolean | undefined;
   /** The peer address that this node tells the other nodes, if they cannot reach it at `listen`. */
@@ -72,9 +72,17 @@ export interface NodeOptions {
   readonly auth?: boolean | undefined;
   /** Encrypts HTTP and the peer port with TLS, using `ca.crt`, `tls.crt` and `tls.key` from this directory. */
   readonly tls?: string | undefined;
-  /** Also accepts connections without TLS, so that a running cluster can turn TLS on one node at a time. */
+  /**
+   * Also accepts connections without TLS, so that a running cluster can turn TLS on one node at a time. With this, an
+   * address that other machines can reach needs `insecure`.
+   */
   readonly tlsOptional?: boolean | undefined;
-  /** Lets other machines use this node without tokens or TLS. Without it, `open` refuses addresses that they can reach. */
+  /**
+   * Lets other machines use this node without tokens or TLS. Without this option, `open` accepts an address that they
+   * can reach only if the node requires both tokens (`auth` or `joinToken`) and TLS (`tls` without `tlsOptional`), and
+   * accepts `httpHosts` only if it requires tokens. It also lets the node's links connect to other machines without
+   * TLS.
+   */
   readonly insecure?: boolean | undefined;
   /** The token with which a new node joins a cluster that requires authentication. */
   readonly joinToken?: string | undefined;
@@ -88,7 +96,10 @@ export interface NodeOptions {
   /** The maximum size of a value: a number of bytes, or a text such as `4MiB`. */
   readonly valueBytesMax?: number | string | undefined;
   readonly siblingsMax?: number | undefined;
-  /** The most bytes that all siblings of a key may have together, without the largest one. */
+  /**
+   * Limits the total size of a key's siblings, not counting the largest one. A write that adds a sibling is rejected if
+   * it would exceed this, or `valueBytesMax` if that is more. A second sibling is always allowed.
+   */
   readonly siblingsBytesMax?: number | string | undefined;
   readonly gossipInterval?: string | undefined;
   readonly antiEntropyInterval?: string | undefined;

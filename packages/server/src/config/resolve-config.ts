@@ -54,7 +54,8 @@ export function givenSettings({ flags, env }: ConfigSources): Map<SettingName, R
 export function checkedConfig(raw: ReadonlyMap<SettingName, RawSetting>): ResolvedConfig {
   const config = withReachableAddresses(toNodeConfig(parseSettings(raw)));
   refuseExposure(config);
-  // With --processes, --zone may be left out, because the machine's name is then the zone.
+  // With --processes, which runs several nodes on this machine, --zone may be left out, because the machine's name is
+  // then the zone.
   if (config.changesZone === true && raw.get("zone")?.origin === "default" && !raw.has("processes"))
     throw new ConfigError(`${raw.get("change-zone")?.origin} needs --zone, the zone to move this member to`);
   if (config.changesWeight === true && config.weight === undefined)
@@ -90,8 +91,9 @@ function parseSettings(raw: ReadonlyMap<SettingName, RawSetting>): Settings {
 }
 
 /**
- * Checks that the node has addresses to advertise. A node that listens on a wildcard address, such as 0.0.0.0, must be
- * told at which address the others can reach it. For HTTP, the default is the host of the peer address.
+ * Checks that the node has addresses to advertise, and fills in that for HTTP. If the peer port listens on a wildcard
+ * address, such as 0.0.0.0, `advertise` must say where the others can reach it. If HTTP listens on a wildcard address
+ * and `httpAdvertise` is not set, it becomes the advertised peer host with the HTTP port.
  */
 export function withReachableAddresses(config: NodeConfig): NodeConfig {
   const { listen, http, advertise = listen } = config;
@@ -112,11 +114,14 @@ function unreachable(name: "listen" | "http" | "advertise" | "http-advertise", {
 }
 
 /**
- * The `KVORUM_` variables that client commands, applications and tests read. They are not settings of a node, but no
- * mistake either.
+ * The `KVORUM_` environment variables that are not among a node's settings, but are read elsewhere: by client commands,
+ * applications or tests, or as the path of the config file. Unlike unknown ones, they are not refused as typos.
  */
 const OTHER_VARIABLES = /^KVORUM_(URL$|TOKEN$|LINK_TOKEN$|GRANT_KEY$|WRITER$|CONFIG$|TEST_)/;
-/** Variables that Kubernetes and Docker set in containers for a service or link whose name begins with "kvorum". */
+/**
+ * Variables that Kubernetes and Docker set in containers for a service or link whose name begins with "kvorum". They
+ * are not refused as unknown settings.
+ */
 const SERVICE_VARIABLES =
   /^KVORUM_(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)$/;
 

@@ -1,6 +1,6 @@
 /**
- * All settings of `kvorum start`: the name of each is its flag, its key in a configuration file and, in capitals, its
- * environment variable. schema.ts says which values are allowed.
+ * All settings of `kvorum start`: the name of each is its flag, its key in a configuration file and, in capitals after
+ * `KVORUM_`, its environment variable. schema.ts says which values are allowed.
  */
 
 export interface Setting {
@@ -10,8 +10,8 @@ export interface Setting {
   /** The default value, as a user would write it. */
   readonly fallback?: string;
   /**
-   * Set for settings that differ between nodes, or that matter only when a cluster is bootstrapped. `kvorum dev`
-   * chooses them itself, and passes all others on to its nodes.
+   * Set for settings that `kvorum dev` does not pass on to all its nodes unchanged, such as those that differ between
+   * nodes, or that matter only when a cluster is bootstrapped.
    */
   readonly own?: true;
   /** Set for a setting whose value must not appear in messages or in the output of `kvorum config`. */

@@ -4,7 +4,8 @@ const units = { TiB: 1024 ** 4, GiB: 1024 ** 3, MiB: 1024 * 1024, KiB: 1024, B: 
 
 /**
  * Parses a size into bytes. Returns undefined if `text` is not a size. `MB` and `M` also mean 1,024 KiB, as in the
- * settings of PostgreSQL and nginx: with the larger reading, a limit refuses nothing that its author meant to allow.
+ * settings of PostgreSQL and nginx: since that is more than a million bytes, a limit refuses nothing that its author
+ * meant to allow.
  */
 export function parseSize(text: string): number | undefined {
   const match = /^(\d{1,12}(?:\.\d{1,6})?)\s*(?:([kmgt])i?b?|b|bytes?)?$/.exec(text.trim().toLowerCase());

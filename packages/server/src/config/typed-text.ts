@@ -6,8 +6,8 @@ const HOME = /^(~|\$HOME|\$\{HOME\})(?=\/|$)/;
 
 /**
  * Expands `~` and `$HOME`, and trims white space, because no shell does that for a config file, an environment file or
- * `--data=~/x`. A path that exists exactly as it is written is not changed, because an earlier release may have put
- * data there.
+ * `--data=~/x`. A path that exists exactly as it is written is not changed, because an earlier release, which expanded
+ * nothing, may have put data there.
  */
 export function typedPath(path: string, home = homedir()): string {
   const meant = path.trim().replace(HOME, () => home);

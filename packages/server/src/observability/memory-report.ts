@@ -8,7 +8,7 @@ export interface MemoryReport extends Partial<RealMemory> {
   readonly shares: Readonly<Record<MemoryShare, { readonly usedBytes: number; readonly limitBytes: number }>>;
   /**
    * The memory of the store's index of keys, and of the Merkle trees. Both grow with the number of keys, and come on
-   * top of the budget.
+   * top of the `--memory` budget, which covers only caches and buffers.
    */
   readonly keyIndexBytes: number;
   readonly hashTreeBytes: number;
@@ -23,13 +23,19 @@ export interface StoreReport {
   readonly order: { readonly runs: number; readonly diskBytes: number; readonly losses: number };
 }
 
-/** The memory and disk use of the node that serves a request for the status. With LMDB, `store` is missing. */
+/**
+ * The memory and disk use of one node, which it adds to its responses about the cluster's status and its usage. With
+ * the storage engine LMDB, `store` is missing.
+ */
 export interface OwnResources {
   readonly memory?: MemoryReport | undefined;
   readonly store?: StoreReport | undefined;
 }
 
-/** The bytes that one part of the node holds now, by the share of the memory budget that they count toward. */
+/**
+ * The bytes that one part of the node holds now, by the share of the memory budget that they count toward, such as the
+ * cache of records. `keyIndex` and `hashTrees` come on top of the budget.
+ */
 export type MemoryUse = Partial<Record<MemoryShare | "keyIndex" | "hashTrees", number>>;
 
 export function memoryReport(

@@ -1,4 +1,4 @@
-/** The members that are short of memory, for the risk report (I1572). */
+/** Finds the members that are short of memory, for the operators' report on what is at risk (`GET /v1/risk`, I1572). */
 import { z } from "zod";
 
 export const MEMORY_TOPIC = "memory";

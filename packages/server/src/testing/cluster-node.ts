@@ -78,12 +78,18 @@ export class ClusterNode {
     }
   }
 
-  /** Kills the process (`SIGKILL`), like a crash. All acknowledged writes are on disk. */
+  /**
+   * Kills the process (`SIGKILL`), like a crash. Its data directory stays, with every write that this node has
+   * confirmed.
+   */
   kill(): Promise<void> {
     return this.#end("SIGKILL");
   }
 
-  /** Stops the node as an operator would (`SIGTERM`): it answers running requests first. */
+  /**
+   * Stops the node as an operator would (`SIGTERM`), so that it answers running requests first. Resolves when it has
+   * ended.
+   */
   stop(): Promise<void> {
     return this.#end("SIGTERM");
   }

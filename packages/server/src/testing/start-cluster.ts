@@ -15,7 +15,10 @@ import { ADMIN_TOKEN_FILE } from "../storage/data-folder/member-key.js";
 import { ClusterNode } from "./cluster-node.js";
 
 export interface StartClusterOptions {
-  /** Further flags of `kvorum start` for all nodes, such as `["--hint-ttl", "10s"]`. With `--auth`, the cluster has a `token`. */
+  /**
+   * Further flags of `kvorum start` for all nodes, such as `["--hint-ttl", "10s"]`. With `--auth`, the cluster has a
+   * `token`.
+   */
   readonly flags?: readonly string[] | undefined;
   /** How many milliseconds the nodes may take to form a cluster (default 60,000). */
   readonly timeout?: number | undefined;
@@ -59,7 +62,10 @@ export class LocalCluster implements AsyncDisposable {
     return this.nodes.map(({ dynamodb }) => `http://${dynamodb}`);
   }
 
-  /** The administrator's token, if the flags include `--auth`. `connect` uses it unless it is given another. */
+  /**
+   * The administrator's token, if the flags include `--auth`. The cluster's `connect` uses it unless its options name
+   * another token.
+   */
   get token(): string | undefined {
     if (!this.#flags.includes("--auth")) return undefined;
     return readFileSync(join(this.#folder, "n1", ADMIN_TOKEN_FILE), "utf8").trim();
@@ -101,7 +107,10 @@ export class LocalCluster implements AsyncDisposable {
     return connect(this.seeds, { token: this.token, ...options });
   }
 
-  /** Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. */
+  /**
+   * Resolves when every running node considers all nodes up, has finished moving data, and can read with a quorum. It
+   * rejects if that takes longer than the cluster's `timeout`.
+   */
   async settled(): Promise<void> {
     const urls = this.nodes.filter(({ running }) => running).map(({ http }) => `http://${http}`);
     const { untilServing } = await import("../cli/processes/dev-serving.js");

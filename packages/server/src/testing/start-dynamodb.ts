@@ -15,7 +15,7 @@ export interface StartDynamoDBOptions {
 export interface LocalDynamoDB extends AsyncDisposable {
   /** The URL for the `endpoint` of an AWS SDK, such as `http://127.0.0.1:41234`. */
   readonly endpoint: string;
-  /** Closes the port and forgets all tables. Until then the process stays alive. */
+  /** Closes the port and forgets all tables. Until it is called, the server keeps the process alive. */
   readonly close: () => Promise<void>;
 }
 

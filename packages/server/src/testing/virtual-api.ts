@@ -7,13 +7,19 @@ import { DynamoError, UnconfirmedRefusal } from "../dynamodb/model/errors.js";
 import { RequestReads, type ReadRoom } from "../network/http/reading.js";
 import { NodeFailure } from "../base/node-failure.js";
 
-/** The parts of a simulated node that the operations use. Only those that manage tables need `registry` and `sizes`. */
+/**
+ * The parts of a simulated node that DynamoDB's operations use. Only the operations that manage tables need `registry`
+ * and `sizes`.
+ */
 export interface VirtualApi
   extends Pick<Context, "node" | "primitives" | "clock" | "catalog">, Partial<Pick<Context, "registry" | "sizes">> {
   readonly reads: ReadRoom;
 }
 
-/** What an AWS SDK sends in its headers to identify a retry: the invocation's id, and the number of the attempt. */
+/**
+ * What an AWS SDK sends in its headers to identify a retry: the invocation's id, and the number of the attempt.
+ * `hasFixedId` says that the sender uses the same id for all its calls.
+ */
 export interface Attempt {
   readonly id?: string;
   readonly attempt?: number;

@@ -5,13 +5,17 @@ import { asBuffer, valueDocument, type ValueDocument } from "./value-document.js
 export interface ExportedVersion extends ValueDocument {
   readonly contentType: string;
   readonly expires?: number | undefined;
-  /** The version's change record, which three-way merges need, in base64 (design/formats/history.md). */
+  /**
+   * The metadata that a three-way merge of this version needs, such as its vector clock and change record, in base64
+   * (design/formats/history.md).
+   */
   readonly history?: string | undefined;
 }
 
 /**
- * Converts a key's versions for an export. `merging` is the merge settings that came in the same response. They say
- * from when concurrent edits share one expiry time.
+ * Converts a key's versions for an export. `histories` has each version's merge metadata, in the same order. Concurrent
+ * edits of a JSON value all get the latest of their expiry times. `merging` holds the merge settings that were read
+ * with the versions, which say since when the cluster follows that rule.
  */
 export function exportedVersions(
   versions: readonly Sibling[],

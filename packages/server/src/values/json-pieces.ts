@@ -5,13 +5,13 @@
 import { withoutPause, type Steps } from "@kvorum/core";
 import { asBuffer } from "./value-document.js";
 
-/** A part of a response that is already serialized, and is inserted as it is. */
+/** A part of a JSON response that is already serialized, and is inserted as it is. */
 export class RawJson {
   constructor(readonly bytes: Uint8Array) {}
 
   /**
-   * The part as bytes, or as a string if it is short. `joining` takes a separate step for each piece of bytes, but
-   * concatenates strings.
+   * The serialized part as bytes, or as a string if it is short. Short parts are cheaper as strings: `joining`, which
+   * assembles the response, concatenates those, but takes a separate step for each piece of bytes.
    */
   get piece(): string | Uint8Array {
     return this.bytes.length > SHORT_BYTES ? this.bytes : asBuffer(this.bytes).toString();
@@ -24,7 +24,10 @@ const PIECE_CHARS = 256 * 1024;
 const SHORT_BYTES = 4 * 1024;
 const PART_CHARS = 16;
 
-/** Yields the same text as `JSON.stringify` does for plain data, in pieces. */
+/**
+ * Yields the same text as `JSON.stringify` does for plain data, in pieces. A `RawJson` inside the data is inserted as
+ * it is.
+ */
 export function* jsonPieces(root: unknown): Pieces {
   // An explicit stack is used, because nested generators would pass each piece up through all levels.
   const open = [partsOf(root)];
@@ -68,7 +71,7 @@ function roomAfter(value: unknown, room: number): number {
 
 /**
  * Joins the pieces into one buffer, and yields between large chunks so that the caller can pause. Returns undefined as
- * soon as the chunks exceed `bytesMax`.
+ * soon as the finished chunks exceed `bytesMax`; the last short one is not checked.
  */
 export function* joining(pieces: Pieces, bytesMax: number): Steps<Buffer | undefined> {
   const chunks: Uint8Array[] = [];

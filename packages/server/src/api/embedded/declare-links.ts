@@ -1,12 +1,16 @@
-/** Creates or renews the links that were passed to `open`, without waiting for another site (I655). */
+/**
+ * Applies the option `links` of `open`, the function that starts an embedded node: creates each link to another cluster
+ * (site), or updates it if its settings have changed. This does not wait for the other site (I655).
+ */
 import { KvorumError, reasonOf, untilAnswered, warn } from "@kvorum/client/internal";
 import type { LinkChange, LinkView, StandingOrder } from "@kvorum/core";
 import { linkError } from "./link-options.js";
 import type { LinkAccess } from "./link-access.js";
 
 /**
- * `isAlone` says that this node is its cluster's only member.
- * @throws ConfigError for an invalid link, or KvorumError if the cluster cannot create a new link now.
+ * Creates or updates the links in `orders`, by name. `isAlone` says that this node is its cluster's only member. An
+ * update is then awaited too, because it needs no other node.
+ * @throws ConfigError for an invalid link, or KvorumError if the cluster cannot make an awaited change now.
  */
 export async function declareLinks(
   access: LinkAccess,
@@ -26,8 +30,9 @@ export async function declareLinks(
   for (const { name, order, change } of due) {
     const add = (): Promise<LinkView> =>
       access.ask((admin, reply) => admin.add(name, { ...order, merge: change === "merging" && "first" }, reply));
-    // A renewal runs in the background, because it needs a majority, which members that start one after another do not
-    // have at first. Other changes are awaited, since a new link must exist before the program writes.
+    // A renewal, which updates an existing link, runs in the background unless this node is the only member. It needs a
+    // majority of the members, which is not there at first when they start one after another. A new link is always
+    // awaited, since it must exist before the program writes.
     if (isAlone || change !== "renewal") await add().catch(refuse(name));
     else
       untilAnswered(add, access).catch((error: unknown) => {

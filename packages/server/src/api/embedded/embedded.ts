@@ -1,6 +1,6 @@
 /**
- * The buckets of `@kvorum/client` over a node in the same process. Requests are function calls to the node instead of
- * frames over TCP.
+ * The client API of `@kvorum/client` on top of a node in the same process (an embedded node). Requests are function
+ * calls to the node instead of frames over TCP.
  */
 import { keptAlive, Kvorum, msOf, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import type { ClientDefaults } from "@kvorum/client";
@@ -14,7 +14,9 @@ export interface EmbeddedNode extends LinkedNode {
   readonly api: EmbeddedApi;
   readonly primitives: Primitives;
   readonly valueBytesMax: number;
-  /** The node's addresses as `host:port`; empty if it does not listen. */
+  /**
+   * The node's addresses as `host:port`, for the peer protocol and for HTTP. Each is empty if that port is not open.
+   */
   readonly peerAddress: string;
   readonly httpAddress: string;
   readonly dynamodbAddress?: string | undefined;
@@ -25,7 +27,7 @@ export interface EmbeddedNode extends LinkedNode {
 
 /** A client that runs its own node. Its reads and writes go directly to that node's coordinator. */
 export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
-  /** The address at which members and clients reach this node; undefined if it runs alone. */
+  /** The peer address at which members and clients reach this node; undefined if `open` was not given `listen`. */
   readonly address: string | undefined;
   /** The HTTP address; undefined if the node does not serve HTTP. */
   readonly http: string | undefined;
@@ -65,10 +67,12 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   }
 
   /**
-   * Resolves with the reason when the node cannot continue, for example because its disk failed. It never rejects. The
-   * program should then call `close`. Reading this property keeps the process alive until the node ends. If the node is
-   * closed or leaves its cluster instead, an `await` of it goes on with undefined, which the type does not show. A
-   * callback whose result is not awaited is not called then.
+   * Resolves with the reason when the node cannot continue, for example because its disk failed. The program should
+   * then call `close`. The promise never rejects. Reading this property keeps the process alive until the node ends.
+   *
+   * If the node is closed or leaves its cluster without a failure, `await kv.failed` continues with undefined, although
+   * the type does not show that. A callback in `kv.failed.then(...)` is not called in that case, unless something
+   * awaits the promise that `then` has returned.
    */
   get failed(): Promise<Error> {
     return Ending.of(keptAlive(this.#failed));

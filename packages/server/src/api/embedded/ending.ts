@@ -1,4 +1,4 @@
-/** The promises `failed` and `departed` of an embedded node. */
+/** The kind of promise that an embedded node returns as `failed` and `departed`, for events that may never happen. */
 
 /**
  * A promise for an event that may never happen, such as the node's failure. If the node ends without the event, code
@@ -11,7 +11,10 @@
 export class Ending<T> extends Promise<T> {
   #onAwaited = (): void => {};
 
-  /** `end` resolves with the event, or with undefined if the node has ended without it. */
+  /**
+   * Creates the promise for an event. `end` resolves with the event, or with undefined if the node has ended without
+   * it. Undefined is passed on only once something awaits the returned promise.
+   */
   static of<T>(end: Promise<T | undefined>): Promise<T> {
     let resolve = (_event: T): void => {};
     const ending = new Ending<T>((settle) => (resolve = settle));

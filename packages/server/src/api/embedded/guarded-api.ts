@@ -1,5 +1,6 @@
 /**
- * The one place where the calls of a program with an embedded node are checked against its token's permissions (I156).
+ * Checks a program's calls to its embedded node against the permissions of the token that it has passed to `open`
+ * (I156). The calls about links to other clusters are checked in link-access.ts instead.
  */
 import type { EmbeddedApi } from "@kvorum/client/internal";
 import {
@@ -40,8 +41,8 @@ interface Guarding extends Pick<NodeApi, "names"> {
 }
 
 /**
- * Limits what a program may do through its own node. Without a token it may do everything: it can read the data folder
- * anyway.
+ * Wraps the API of an embedded node, so that the program's requests are checked against the permissions of `token`.
+ * Without a token nothing is checked, because the program can read the data folder anyway.
  */
 export function guardedApi(api: EmbeddedApi, { access, names, primitives, token }: Guarding): EmbeddedApi {
   if (token === undefined) return api;

@@ -1,6 +1,7 @@
 /**
- * Gives a program access to the links of its embedded node. It checks the token's permissions, rewords errors to name
- * methods instead of commands, and fails calls once the node has ended.
+ * Gives a program access to its embedded node's links to other clusters. It checks the token's permissions, and fails
+ * calls once the node has ended. Errors that advise a `kvorum link` command are reworded to name the program's methods
+ * instead.
  */
 import {
   ClosedError,
@@ -38,8 +39,8 @@ export class LinkAccess {
   }
 
   /**
-   * Throws unless the node is running and the token has the permission `right`. A token that is limited to some buckets
-   * may change only links whose `buckets` are all among them (I654).
+   * Throws unless the node is running and the program's token has the permission `right`. `buckets` are those of the
+   * link that is to be changed: a token that is limited to some buckets must cover them all (I654).
    */
   require(right: LinkRight, buckets: readonly string[] = []): void {
     if (this.closed.aborted) throw new ClosedError();
@@ -78,8 +79,9 @@ export class LinkAccess {
   }
 
   /**
-   * Emits a process warning, once, for each link that is blocked or has diverged. Local writes still succeed in those
-   * states, so a program that never asks for the status would not notice that replication has stopped.
+   * Emits a process warning for each link that has stopped replicating, once for each link and state. The states are
+   * `blocked`, as after a rejected token, and `diverged`, after one site has gone back to older data. Local writes
+   * still succeed in both, so a program that never asks for the status would not notice.
    */
   warnOfHalts(): void {
     if (this.closed.aborted) return;
@@ -98,8 +100,9 @@ export class LinkAccess {
 }
 
 /**
- * Rewords the errors of changing or deleting a bucket. For a linked bucket they advise `kvorum link` commands, for
- * which an embedding program has methods instead.
+ * Wraps the API so that the errors of changing or deleting a bucket advise method calls. For a bucket that is
+ * replicated over a link, the node's own texts advise `kvorum link` commands, for which a program with an embedded node
+ * has methods instead.
  */
 export function wordedApi(api: EmbeddedApi): EmbeddedApi {
   return {

@@ -1,4 +1,7 @@
-/** The option `links` of `open`, and those of its checks that can run before the data directory is opened. */
+/**
+ * The option `links` of `open`, which connects an embedded node to other clusters, and those of its checks that can run
+ * before the data directory is opened.
+ */
 import { refuseUnknown } from "@kvorum/client/internal";
 import { linkBucketsProblem, linkLimits, linkNameProblem, linkOrderProblem, linkPrefixProblem } from "@kvorum/core";
 import type { StandingOrder } from "@kvorum/core";
@@ -6,25 +9,37 @@ import { checkLinkTarget } from "../../network/links/target.js";
 import { ConfigError } from "../../config/config-error.js";
 import { inCalls } from "./link-words.js";
 
-/** A link to the site that has invited this one with `kvorum link invite` (docs/guide/embedding.md). */
+/**
+ * The settings of a link to another cluster (site), whose operator has invited this one with `kvorum link invite`
+ * (docs/guide/embedding.md).
+ */
 export interface LinkOptions {
   /** The other site's HTTP address, such as `https://hq.example`, or several that are tried in turn. */
   readonly to: string | readonly string[];
-  /** The token of the invitation. */
+  /** The token that `kvorum link invite` has printed at the other site. */
   readonly token: string;
-  /** All buckets of the invitation. They can't change later. */
+  /** The buckets to replicate: all that `kvorum link invite` has named at the other site. They can't change later. */
   readonly buckets: readonly string[];
-  /** The invitation's `--prefix`. Writes of other keys in these buckets are refused with `bucket-linked`. */
+  /**
+   * The `--prefix` that `kvorum link invite` was given: only keys that begin with it are replicated. At this site,
+   * writes of other keys in the linked buckets are refused with `bucket-linked`.
+   */
   readonly prefix?: string | undefined;
-  /** The invitation's `--read-only`. All writes to these buckets are refused with `bucket-linked`. */
+  /**
+   * Set this if `kvorum link invite` was given `--read-only`, so that changes come only from the other site. At this
+   * site, all writes to the linked buckets are refused with `bucket-linked`.
+   */
   readonly readOnly?: boolean | undefined;
   /** The certificate of the other site's certificate authority in PEM, if the system does not trust it. */
   readonly ca?: string | Uint8Array | undefined;
-  /** Allows `http://` beyond loopback, where others can read the token and the data. */
+  /**
+   * Allows an `http://` address in `to` that is not on this machine, although others can then read the token and the
+   * data.
+   */
   readonly insecure?: boolean | undefined;
   /**
-   * Allows linking buckets that already have keys. It applies only when the link is first made, so it can stay in the
-   * program.
+   * Allows linking buckets that already have keys, so that the data of both sites is merged. It applies only when the
+   * link is first made, so the program can pass it at every start.
    */
   readonly merge?: boolean | undefined;
 }
@@ -35,8 +50,8 @@ const isFlag = (value: unknown): boolean => value === undefined || typeof value 
 const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]";
 
 /**
- * For each option, what it must be in words, and its check. The error messages quote no value, because a token may have
- * been passed as the wrong option.
+ * For each option of a link, what it must be in words, and its check. The error messages quote no value, because a
+ * secret token may have been passed as the wrong option.
  */
 const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: unknown) => boolean]> = {
   to: ["an address such as https://hq.example, or a list of them", (value) => isText(value) || isTexts(value)],
@@ -50,7 +65,8 @@ const shapes: Record<keyof LinkOptions, readonly [words: string, fits: (value: u
 };
 
 /**
- * Validates the option `links`, and returns each link's settings by its name.
+ * Validates the option `links` of `open`, and returns each link's settings by its name. `isNodeInsecure` is the node's
+ * own option `insecure`, which allows `http://` addresses on other machines for all its links.
  * @throws ConfigError
  */
 export function linkOrdersOf(links: unknown, isNodeInsecure: boolean): Map<string, StandingOrder> {

@@ -6,8 +6,8 @@
 const COMMAND = /`kvorum link (add|list|wait|resync|remove)\b([^`]*)`/g;
 
 /**
- * Replaces the commands in `text` by method calls. `kvorum link invite` stays, because it is the other site that runs
- * it.
+ * Replaces the `kvorum` commands and flags that an error's `text` advises by the methods and options of an embedded
+ * node. `kvorum link invite` stays, because it is the other site that runs it.
  */
 export function inCalls(text: string): string {
   return text

@@ -1,4 +1,7 @@
-/** `kv.links`: the status of an embedded node's links, and what an operator would do with `kvorum link`. */
+/**
+ * `kv.links`, with which a program sees and manages its embedded node's links to other clusters, as an operator does
+ * with `kvorum link`.
+ */
 import type { Duration } from "@kvorum/client";
 import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, refuseUnknown } from "@kvorum/client/internal";
 import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
@@ -12,8 +15,9 @@ export interface LinkWaitOptions {
 
 export interface LinkResyncOptions {
   /**
-   * Repairs a link in the state `diverged` by keeping the data of both sites. A deleted key comes back if its tombstone
-   * has already been garbage-collected.
+   * Repairs a link in the state `diverged`, in which it stops after one site has gone back to older data, as by a
+   * restore. The data of both sites is kept. So a key that one site has deleted comes back from the other if its
+   * tombstone has already been garbage-collected.
    */
   readonly merge?: boolean | undefined;
 }
@@ -21,14 +25,15 @@ export interface LinkResyncOptions {
 const WAIT_MS = 10 * 60_000;
 const LOOK_MS = 50;
 /**
- * How long `wait` tolerates the state `diverged` before it fails. The other site may just have repaired the link, which
- * this site learns only with the next connection.
+ * How long after its start `wait` still tolerates a link that is `diverged`, which means stopped because one site has
+ * gone back to older data. The other site may just have repaired the link, which this site learns only with the next
+ * connection. A shorter timeout of the call ends this time early.
  */
 const DIVERGED_MS = 5_000;
 
 /**
- * With a token, `list` and `wait` need the permission `observe`, and the other methods `administer`. An unknown link
- * name gives `not-found`.
+ * The methods of `kv.links`, for an embedded node's links to other clusters. If `open` was given a token, `list` and
+ * `wait` need the permission `observe`, and the other methods `administer`. An unknown link name gives `not-found`.
  */
 export class EmbeddedLinks {
   readonly #access: LinkAccess;
@@ -38,15 +43,16 @@ export class EmbeddedLinks {
     this.#access = access;
   }
 
-  /** All links of this node's cluster by name, also those that `open` was not given. It needs no network. */
+  /** The status of all links of this node's cluster, also of those that `open` was not given. It asks no other node. */
   async list(): Promise<LinkStatus[]> {
     return this.#access.views("observe").map((view) => this.#access.statusOf(view));
   }
 
   /**
-   * Resolves when each write that either site acknowledged before this call is on both. It waits through `offline` and
-   * `blocked`, and keeps the process alive meanwhile.
-   * @throws TimeoutError with the link's state and reason, or KvorumError `link-refused` if the link is `diverged`.
+   * Resolves when each write that either site acknowledged before this call is on both. It keeps waiting while the link
+   * is `offline` or `blocked`, and keeps the process alive meanwhile.
+   * @throws TimeoutError with the link's state and reason, or KvorumError `link-refused` if the link is `diverged` (one
+   * site has gone back to older data) after five seconds or at the timeout.
    */
   async wait(name: string, options: LinkWaitOptions = {}): Promise<LinkStatus> {
     checkCall("wait", name, options, ["timeout", "signal"]);
@@ -60,8 +66,9 @@ export class EmbeddedLinks {
       signal?.throwIfAborted();
       const view = access.views("observe").find((each) => each.name === name);
       if (view === undefined) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
-      // The call's start in the cluster's time is recomputed in each round, from the time waited so far. A machine
-      // often corrects its wall clock when the network returns, which would make a stored start wrong.
+      // The wait is over when the link has synchronized all writes up to the start of this call, in the cluster's time.
+      // That start is recomputed in each pass, as the current time minus the time waited. A machine often corrects its
+      // wall clock when the network returns, which would make a stored start wrong.
       const status = access.statusOf(view);
       const waitedMs = performance.now() - startMs;
       if (view.syncedAtMs > access.node.links.nowMs() - waitedMs + 1) return status;
@@ -73,8 +80,10 @@ export class EmbeddedLinks {
   }
 
   /**
-   * Makes the sites compare all keys again. It resolves at once, also offline; {@link wait} tells when they have.
-   * @throws KvorumError `link-refused` if the link is `diverged`, unless `merge` is set.
+   * Makes the two sites of a link compare all keys again. It resolves without waiting for the other site, even if that
+   * is offline; {@link wait} tells when the comparison is done.
+   * @throws KvorumError `link-refused` if the link is `diverged` (one site has gone back to older data) and `merge` is
+   * not set.
    */
   async resync(name: string, options: LinkResyncOptions = {}): Promise<LinkStatus> {
     checkCall("resync", name, options, ["merge"]);
@@ -85,8 +94,8 @@ export class EmbeddedLinks {
   }
 
   /**
-   * Ends the link on this side; the keys stay. Take it out of the options of `open` too, and remove it at the other
-   * site.
+   * Removes the link at this site; the buckets keep their keys. Take it out of the options of `open` too, or the next
+   * start creates it again. The other site must remove it separately.
    */
   async remove(name: string): Promise<void> {
     checkCall("remove", name, {}, []);

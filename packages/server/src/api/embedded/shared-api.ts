@@ -1,5 +1,6 @@
 /**
- * Keeps an embedded program that was opened with a grant within its user's fair share of the node (decision 93).
+ * If a program has opened its embedded node with a grant, this applies the limits of the grant's user to its requests,
+ * such as how many may run at once. So one user cannot take more than a fair share of the node (decision 93).
  * Permissions are checked before this, in guarded-api.ts.
  */
 import { systemClock, type EmbeddedApi } from "@kvorum/client/internal";
@@ -28,7 +29,10 @@ interface Sharing extends Pick<NodeApi, "shares"> {
 export function sharedApi(api: EmbeddedApi, { access, shares, token = "" }: Sharing): EmbeddedApi {
   if (!isGrant(token)) return api;
   let known: Caller | undefined;
-  /** The grant's user; undefined while the cluster requires no credentials. */
+  /**
+   * The user for whom the grant was signed, which is remembered once it is known. Undefined until then: while the
+   * cluster requires no credentials, or does not accept the grant.
+   */
   const userNow = (): Caller | undefined => {
     const caller = known ?? access.identify({ token });
     return caller?.isGrant === true ? (known = caller) : undefined;
@@ -44,8 +48,8 @@ export function sharedApi(api: EmbeddedApi, { access, shares, token = "" }: Shar
     shares.inTurn(user, { ...work, timeoutMs }, reply, (answer, waitedMs) => run(timeoutMs - waitedMs, answer));
   };
   /**
-   * Queues a request for one key in the user's share. The `Request` is created anew after the wait, because the key's
-   * owners may have changed, and because the wait must not count as the node's latency.
+   * Queues a request for one key until the limits of the grant's user let it start. The `Request` is created anew after
+   * the wait, because the key's owners may have changed, and because the wait must not count as the node's latency.
    */
   const ofKey = <T>(
     work: Work,

@@ -6,7 +6,8 @@ import type { Needs, Reply } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 
 /**
- * Whether the request must wait until this member has caught up. Health checks, metrics and the cluster's status never
+ * Whether the request must wait until this member has fetched the metadata that it missed while it was down or paused.
+ * Routes that need no permission or only `observe`, such as health checks, metrics and the cluster's status, never
  * wait: an operator needs them most when the member can reach no other.
  */
 export function mustWait({ api }: Exchange, needs: Needs): boolean {
@@ -26,7 +27,9 @@ export function whenHeard(exchange: Exchange, step: Reply<true>): void {
   exchange.api.node.confirm(waitMsOf(exchange), afterWait(exchange, step));
 }
 
-/** How long a request may wait for other members here: half of the time that it has left. */
+/**
+ * How long a request may wait for this member to fetch metadata from the others: half of what is left of its timeout.
+ */
 function waitMsOf({ timeoutMs, waitedMs }: Exchange): number {
   return Math.max(0, timeoutMs - waitedMs) / 2;
 }

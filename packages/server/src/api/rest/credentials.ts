@@ -1,5 +1,6 @@
 /**
- * Reads the token or client certificate of a request, and checks the sender's permissions if the path names no bucket.
+ * Reads the token or client certificate of a request. Also checks the sender's permissions on buckets for the routes
+ * that must do so themselves, because their path names no bucket.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -32,9 +33,9 @@ function certificateOf(socket: Socket): string | undefined {
 }
 
 /**
- * The bucket that a request is about, for routes whose path names none. `named` comes from the query or the body, and
- * may be left out if the token is for a single bucket or table.
- * @throws ProblemError if the client lacks the permissions on it
+ * Determines the bucket that a request is about, for routes whose path names none. `named` comes from the query or the
+ * body. Without it, the request is about the only bucket or table that the token covers, or else about all buckets.
+ * @throws ProblemError if the client lacks the permissions `needs` there
  */
 export function scoped(exchange: Exchange, needs: readonly Right[], named: string | undefined): Scope {
   const scope = scopeOf(exchange.caller, needs, named);
@@ -44,7 +45,7 @@ export function scoped(exchange: Exchange, needs: readonly Right[], named: strin
 
 /**
  * Requires the permission on all buckets, for requests that may show or change keys of any.
- * @throws ProblemError if the client has it only on some
+ * @throws ProblemError if the client lacks it on any
  */
 export function requireAll(exchange: Exchange, right: Right): void {
   if (!hasAll(exchange, right))

@@ -1,6 +1,6 @@
 /**
- * The checks that every request of the REST API passes first. They reject requests from unknown web pages (I120), and
- * from clients without the permission that the route needs (I156).
+ * The checks that every request of the REST API passes before its handler runs. Among others, they reject requests from
+ * web pages whose origin is not allowed (I120), and from clients without the permission that the route needs (I156).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { distrustOf } from "@kvorum/client/internal";
@@ -23,7 +23,7 @@ import { inShare } from "./user-share.js";
 /** The parts of a route that are needed to check a request before its handler runs. */
 export type RouteFacts = Pick<Route, "operation" | "needs" | "path" | "reach">;
 
-/** The permissions whose use is written to the audit log. */
+/** If a route needs one of these permissions, each request that is admitted to it is written to the audit log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
 const TARGET_SHOWN = 200;
 const CORS: CorsRules = {
@@ -34,14 +34,20 @@ const CORS: CorsRules = {
     "Accept-Patch, ETag, Kvorum-Context, Kvorum-Expires, Kvorum-Fallbacks, Kvorum-Questions, Kvorum-Siblings, Kvorum-Warning, Retry-After, WWW-Authenticate, X-Request-Id",
 };
 
-/** Kvorum's own request headers, by their names in lower case. */
+/**
+ * The request headers that begin with `Kvorum-`, by their names in lower case. A write with any other such header is
+ * rejected.
+ */
 const OWN_HEADERS = new Map(
   [...CORS.requestHeaders.split(", "), "Kvorum-Path", SNAPSHOT_HEADER, OFFSET_HEADER]
     .filter((name) => name.startsWith("Kvorum-"))
     .map((name) => [name.toLowerCase(), name]),
 );
 
-/** Like {@link begin}, which queues the request, but runs `step` only if the request passes the checks of this file. */
+/**
+ * Queues an HTTP request with {@link begin}, and runs its handler `step` if it passes the common checks, such as those
+ * of its origin, its credential and its headers. The request may first wait for metadata that this member has missed.
+ */
 export function enter(
   api: RestContext,
   entry: RouteFacts,
@@ -101,7 +107,8 @@ function refuseUnknownHeaders({ method, headers }: IncomingMessage): void {
 
 /**
  * Rejects a write with `If-Unmodified-Since`. No route supports that condition, and it must not be silently ignored
- * (I382). Together with `If-Match` it is allowed, because RFC 9110 (§13.1.4) says that it then does not count.
+ * (I382). Together with `If-Match` it is allowed, because RFC 9110 (§13.1.4) says that `If-Unmodified-Since` is then
+ * ignored.
  */
 function refuseDate({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || headers["if-unmodified-since"] === undefined) return;
@@ -112,8 +119,8 @@ function refuseDate({ method, headers }: IncomingMessage): void {
 }
 
 /**
- * Rejects `If-Match` and `If-None-Match` on a change to anything but a key, since only keys have versions. Ignoring the
- * condition could make a change that the client did not intend (I382).
+ * Rejects `If-Match` and `If-None-Match` on any request but GET and HEAD. It is called for the routes that do not
+ * handle these headers themselves. Ignoring the condition could make a change that the client did not intend (I382).
  */
 function refuseConditions({ method, headers }: IncomingMessage): void {
   if (method === "GET" || method === "HEAD" || (headers["if-match"] ?? headers["if-none-match"]) === undefined) return;
@@ -136,8 +143,8 @@ function authorize(exchange: Exchange, entry: RouteFacts, isConfirmed: boolean):
   const about = { door: "http", by: caller?.name, from: request.socket.remoteAddress, method: request.method };
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";
-    // An unknown token is checked twice, before and after this member has caught up with a majority. Only the first
-    // denial is logged.
+    // A token that this member does not know is checked twice, before and after it has fetched the latest metadata from
+    // a majority (`isConfirmed`). The second denial of such a token is not logged again.
     if (!isConfirmed || caller !== undefined) api.access.denied({ ...about, path, why: code });
     const Refused = api.access.isUnheardOf(credentialOf(request)) ? UnconfirmedRefusal : ProblemError;
     const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;

@@ -1,6 +1,7 @@
 /**
- * Live data for the console, as server-sent events. Once a second, the server creates each event and sends it to all
- * open pages if it has changed. So ten open pages cost little more than one, and without a page there is no cost.
+ * Live data for the console, as server-sent events. Once a second, the server computes each event's data, and sends it
+ * to all open console pages if it has changed. So ten open pages cost little more than one, and without a page there is
+ * no cost.
  */
 import { Readable } from "node:stream";
 import { refusalOf, type Clock } from "@kvorum/core";
@@ -9,22 +10,22 @@ import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 
 /**
- * Makes the document of one kind of event. It is called once a second while a page is open, so it must be cheap. A
- * source that asks other members returns a promise, and is not called again until that has settled. If the promise
- * gives undefined, the previous document stays.
+ * Computes the JSON data of one kind of server-sent event for the console. It is called once a second while a console
+ * page is open, so it must be cheap. A source that asks other members returns a promise, and is not called again until
+ * that has resolved. If the promise gives undefined, the previous data stays.
  */
 export type EventSource = () => object | Promise<object | undefined>;
 
-/** How often the server checks for changed events. */
+/** How often the data of the console's server-sent events is computed anew, and sent if it has changed. */
 const TICK_MS = 1_000;
 /**
- * Every this many ticks, a page that gets no event gets an empty comment as a heartbeat. It would otherwise consider
- * the node unreachable.
+ * At every this many ticks (the checks for changed events, one a second), a console page that gets no event gets an
+ * empty comment as a heartbeat. The page would otherwise consider the node unreachable.
  */
 const SIGN_OF_LIFE_TICKS = 2;
 /**
- * How many bytes may wait for a page that reads slowly. Above this limit the page misses events until it has read; this
- * does no harm, because each event contains the whole document.
+ * How many bytes of server-sent events may be buffered for a console page that reads slowly. Further events are skipped
+ * until it has read. This does no harm, because each event has its whole data, and the page later gets the latest.
  */
 const WAITING_BYTES_MAX = 256 * 1024;
 
@@ -36,21 +37,24 @@ export const EVENT_HEADERS = {
 
 export class Events {
   readonly #listeners = new Set<Listener>();
-  /** The newest text of each event. */
+  /** The latest data of each event as JSON, by the event's name. */
   readonly #texts = new Map<string, string>();
   /** The names of the events whose source has returned a promise that is still pending. */
   readonly #awaited = new Set<string>();
   #cancel: (() => void) | undefined;
   #ticks = 0;
 
-  /** `listenersMax`: how many pages may be open at once. */
+  /**
+   * `sources` compute the data of each event, by its name. `listenersMax` is how many console pages may be open at
+   * once.
+   */
   constructor(
     readonly sources: Readonly<Record<string, EventSource>>,
     readonly clock: Clock,
     readonly listenersMax: number,
   ) {}
 
-  /** Sends events to the client until it goes away or this node stops. */
+  /** Streams the events to a console page until it disconnects, its token loses access, or this node stops. */
   open(exchange: Exchange): void {
     if (exchange.request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
     if (this.#listeners.size >= this.listenersMax) {
@@ -61,8 +65,8 @@ export class Events {
     }
     exchange.received(WAITING_BYTES_MAX);
     const { access } = exchange.api;
-    // The token is checked again at each tick, because a page stays open for days, and its token may expire or be
-    // revoked meanwhile.
+    // The token is checked again at each tick, once a second, because a console page stays open for days, and its token
+    // may expire or be revoked meanwhile.
     const isAllowed = (): boolean =>
       refusalOf(access.identify(credentialOf(exchange.request)), "observe") === undefined;
     const listener = new Listener(isAllowed);
@@ -72,7 +76,7 @@ export class Events {
     else listener.tell(this.#texts);
   }
 
-  /** Ends the connections of all pages. */
+  /** Ends the event streams of all open console pages. */
   close(): void {
     this.#cancel?.();
     this.#cancel = undefined;
@@ -108,14 +112,17 @@ export class Events {
   }
 }
 
-/** One open page. */
+/** One open console page: its stream of server-sent events, and the data that it was last sent for each event. */
 class Listener {
   readonly body = new Readable({ read() {} });
   readonly #sent = new Map<string, string>();
 
   constructor(readonly isAllowed: () => boolean) {}
 
-  /** Sends the events that this page does not have yet. Returns whether there were any. */
+  /**
+   * Sends those of `texts`, the JSON of each event by name, that this console page does not have yet. An event is
+   * skipped for now if too many bytes wait for the page. Returns whether any was sent.
+   */
   tell(texts: ReadonlyMap<string, string>): boolean {
     let isNews = false;
     for (const [name, text] of texts) {

@@ -44,7 +44,7 @@ export interface Tables {
   restored(exchange: Exchange, name: string): RestoredTable;
 }
 
-/** The steps of `kvorum restore --table`. Each checks the caller's permissions. */
+/** The steps with which `kvorum restore --table` restores a DynamoDB table. Each checks the caller's permissions. */
 export interface RestoredTable {
   describe(): Promise<object>;
   define(definition: TableDefinition): Promise<object>;
@@ -67,7 +67,7 @@ export interface RestContext extends HttpContext {
   readonly primitives: Primitives;
   readonly ruleCheck: RuleCheck;
   readonly access: AccessControl & TokenAdmin;
-  /** The watch requests whose event streams are open. */
+  /** The watch requests whose event streams are open. Their number is limited. */
   readonly watching: Set<Exchange>;
   readonly updateAttempts: UpdateAttempts;
   readonly saves: Saves;
@@ -81,8 +81,9 @@ export interface RestContext extends HttpContext {
 }
 
 /**
- * The operations whose errors may advise a retry with the same `Idempotency-Key`. A batch accepts that header too, but
- * is not listed, because it reports a missed quorum in the result of each operation.
+ * The operations whose errors may advise a retry with the same `Idempotency-Key`. The advice is given if a write has
+ * missed its quorum and may still take effect. A batch accepts that header too, but is not listed, because it reports a
+ * missed quorum in the result of each operation.
  */
 const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", "delete", "transaction"];
 
@@ -94,14 +95,20 @@ const PAUSING_ANSWERS_MAX = 2;
 let pausingAnswers = 0;
 
 export class Exchange extends HttpExchange<RestContext> {
-  /** Who sent the request. Handlers ask it which buckets a response may show. */
+  /**
+   * Who sent the request, with their permissions. Handlers use it to decide, for example, which buckets a response may
+   * show.
+   */
   caller: Caller = everyone;
-  /** `bucket/key`, if the request is about one key. The request's error messages begin with it. */
+  /**
+   * The bucket and key as messages show them, which the routes that read or write one key set. The request's error
+   * messages then begin with it.
+   */
   subject: string | undefined;
 
   /**
-   * The request's `timeout` parameter. It is parsed leniently here, because the request queue needs it before the route
-   * has validated the parameters.
+   * The request's `timeout` parameter in milliseconds, or the default if it is missing or malformed. It is not rejected
+   * here, because the request queue needs it before the route has validated the parameters.
    */
   override get timeoutMs(): number {
     const { query } = parseTarget(this.request.url as string);
@@ -132,8 +139,9 @@ export class Exchange extends HttpExchange<RestContext> {
   }
 
   /**
-   * Requires a further permission, which the route at `path` needs only with certain parameters.
-   * @throws ProblemError if the caller lacks it
+   * Requires a further permission, which the route needs only with certain parameters. `path` is the route's path, for
+   * the log of denials.
+   * @throws ProblemError if the caller lacks the permission
    */
   needs(needs: Needs, bucket: string, path: string, keys?: Keys): void {
     const why = refusalOf(this.caller, needs, bucket, keys);

@@ -1,4 +1,4 @@
-/** A JSON document that a client sends: read as UTF-8 and checked by its schema. */
+/** Reads the JSON body of a request: decodes it as UTF-8, and checks it against a schema. */
 import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
 import { abridged, guardedJson, JSON_PIECE_BYTES, limits, withoutPause, type Extent, type Steps } from "@kvorum/core";
@@ -11,8 +11,9 @@ import { ProblemError } from "./problem.js";
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * The limits on the structure of a JSON body. `parts` counts all members and elements, and allows the largest valid
- * batch. It is limited because a schema creates an error object for each invalid part.
+ * The default limits on the structure of a JSON body: its depth, the members of one object, and the elements of one
+ * list. `parts` counts all members and elements together, and allows the largest valid batch. That total is limited
+ * because validation creates an error object for each invalid part.
  */
 export const USUAL_EXTENT: Extent = { levels: limits.jsonDepthMax, members: 1_000, elements: Infinity, parts: 20_000 };
 const EXCESS = {

@@ -1,4 +1,7 @@
-/** The `ttl` of JSON bodies: seconds, or a text as in the header Kvorum-TTL (I991). */
+/**
+ * The field `ttl` (time to live) of JSON bodies: seconds, or a duration such as "30m", as in the header `Kvorum-TTL`
+ * (I991).
+ */
 import { parseLifetime } from "@kvorum/core";
 import { z } from "zod";
 import { LIFETIME } from "../../config/duration.js";

@@ -10,8 +10,9 @@ const PROXY =
   "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/deployment.md#the-http-api-and-the-console";
 
 /**
- * Examines a path that matches no route.
- * @throws ProblemError with the status 400 if it looks like the path of a key
+ * Examines a path that matches no route. One that looks like a key's path was probably changed by a proxy or a wrong
+ * base URL, and must not get 404, which the client would take to mean that the key has no value.
+ * @throws ProblemError with the status 400 for such a path
  */
 export function refuseMangledKey(path: readonly string[]): void {
   const at = path.findIndex((segment, index) => segment === "kv" && (index === 1 || path[index - 1] === "v1"));

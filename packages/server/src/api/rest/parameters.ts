@@ -23,24 +23,32 @@ export interface QuorumParameters {
   readonly sloppy: boolean;
   /** Read only this node's own copy. */
   readonly local: boolean;
-  /** Return the request's trace through the cluster with the response. */
+  /** Also return a trace of the request: which replicas were asked, and when and how each responded. */
   readonly explain: boolean;
   /**
    * What a read returns if there are several versions: all of them, their merge, the merge as a document, only the
    * newest, or an error.
    */
   readonly siblings: SiblingsAnswer;
-  /** Reject a document's PUT if the key has a version that its context does not cover, instead of merging the two. */
+  /**
+   * Makes a document's PUT fail if the key has a version that the PUT's context does not cover, so that the client can
+   * redo its edit on the current document. Without it, the two are merged. A retry is merged anyway if its earlier
+   * attempt may have taken effect.
+   */
   readonly rebase: boolean;
-  /** Set for an update that queues with the key's other updates: for how long its attempts have been losing races. */
+  /**
+   * Set for the read and the write of a read-modify-write update that waits for its turn among the key's other updates.
+   * It is 0 for the first attempt, and after that the milliseconds for which the update has been losing races against
+   * concurrent writes.
+   */
   readonly lostForMs: number | undefined;
   /** The dot of the one sibling that the write of a document edits, instead of the merge of all siblings. */
   readonly only: string | undefined;
   readonly touch: boolean;
   readonly restore: boolean;
   /**
-   * Whose history a DELETE erases: its key's, or that of all keys which begin with its key. Undefined for an ordinary
-   * delete.
+   * Set if a DELETE also erases the history, the replaced values that nodes keep for a while: that of its key, or that
+   * of all keys which begin with its key. Undefined for an ordinary delete.
    */
   readonly purge: PurgeScope | undefined;
   readonly timeoutMs: number;
@@ -59,7 +67,10 @@ export type SiblingsAnswer = (typeof siblingsAnswers)[number];
 export const itemAnswers = ["all", "merge", "document"] as const;
 export type MergedForm = "merge" | "document";
 
-/** The kind of merge that a read of many keys asks for. Undefined if its items are to have only their siblings. */
+/**
+ * The kind of merge that a read of many keys asks for with the parameter `siblings`. Undefined if the response is to
+ * list each item's siblings without merging them.
+ */
 export function mergedFormOf(query: Query): MergedForm | undefined {
   const form = oneOf(query, "siblings", itemAnswers, "all");
   return form === "all" ? undefined : form;
@@ -84,7 +95,10 @@ export function keyNamesOf(api: RestContext, target: Target): KeyNames {
   return checkedNames(api, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
 }
 
-/** Validates a bucket, key and sort key. The result has a sort key if and only if the bucket is ordered. */
+/**
+ * Validates a bucket, key and sort key. The result has a sort key if and only if the bucket is ordered; a missing one
+ * is then the empty string.
+ */
 export function checkedNames(
   { node }: RestContext,
   names: { readonly bucket: string; readonly key: string; readonly sort?: string | undefined },
@@ -98,8 +112,8 @@ export function checkedNames(
 }
 
 /**
- * The remaining timeout, for a route whose only parameter is `timeout`, and also `sort` if it is about a key. Other
- * parameters are rejected.
+ * Returns what is left of the request's timeout, for a route that takes no query parameter but `timeout` and, if it is
+ * about a key, `sort`. Other parameters are rejected.
  */
 export function onlyTimeoutOf(exchange: Exchange, { path, query }: Target): number {
   const isOfKey = path.length > PLACE_OF_BUCKET + 1 && (path[2] === "kv" || path[2] === "conflicts");
@@ -113,8 +127,9 @@ export function checkedKey(key: string): string {
 }
 
 /**
- * Reads accept `w`, and PUT and DELETE accept `r`, without using them, so that a client can send both with every
- * request. `local` is only for reads.
+ * Parses and checks the query parameters of a request for one key. Every method accepts both `r` and `w`, even where it
+ * does not use one of them, so that a client can send both with every request. Others, such as `local` for reads, are
+ * accepted only where they apply.
  */
 export function quorumParametersOf(
   exchange: Exchange,
@@ -127,8 +142,8 @@ export function quorumParametersOf(
   const query = parseQuery(target.query, isRead ? [...READ_PARAMETERS, "lostFor"] : ofWrite);
   checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
-  // Even a read needs the permission to write if it has `lostFor`, because it then takes a turn among the key's
-  // updates, and makes other writers wait.
+  // `lostFor` marks a request as part of a read-modify-write update. Even a read then needs the permission to write,
+  // because it takes a turn among the key's updates, and makes other writers wait.
   if (quorum.lostForMs !== undefined)
     exchange.needs("write", bucket, "/v1/kv/:bucket/:key", { key: keyNamesOf(exchange.api, target).key });
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
@@ -143,8 +158,8 @@ export function quorumParametersOf(
 }
 
 /**
- * Rejects an explicit `sloppy=true` for a strongly consistent bucket. The node cannot check this, because its command
- * does not say whether `sloppy` was asked for or is the default.
+ * Rejects an explicit `sloppy=true` for a strongly consistent bucket. The core cannot check this, because the command
+ * that it receives does not say whether `sloppy` was asked for or is the default.
  */
 export function checkSloppy(api: RestContext, query: Query, bucket: string): void {
   if (query.get("sloppy") === "true" && api.node.bucketConfig(bucket).consistency === "consistent")
@@ -174,7 +189,10 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
   };
 }
 
-/** The key's owner would ignore a malformed dot, and the write would then replace the siblings that it should keep. */
+/**
+ * Parses the parameter `only`, the dot of the one sibling that a document's write edits. A malformed dot is rejected
+ * here, because the key's owner would ignore it, and the write would then replace the siblings that it should keep.
+ */
 function onlyOf(query: Query): string | undefined {
   const only = query.get("only");
   if (only === undefined || parseDot(only) !== undefined) return only;
@@ -182,14 +200,18 @@ function onlyOf(query: Query): string | undefined {
 }
 
 /**
- * Whether the write skips the bucket's schema (`restore=true`). That is only for callers who could remove the schema
- * anyway. For others, the parameter has no effect.
+ * Whether the write skips validation by the bucket's JSON Schema, as `restore=true` asks for a value from a backup.
+ * That needs the permission `configure`, with which the caller could remove the schema anyway. For other callers, the
+ * parameter has no effect.
  */
 export function isRestore({ caller }: Exchange, query: Query, bucket: string): boolean {
   return flag(query, "restore", false) && caller.may("configure", bucket);
 }
 
-/** What is left of the request's timeout. */
+/**
+ * The parameter `timeout` or its default, in milliseconds, minus the time that the request has already waited; at least
+ * 1.
+ */
 export function timeoutOf({ api, waitedMs }: Exchange, query: Query): number {
   const bounds = { least: 1, most: api.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(api) };
   return Math.max(1, durationOf(query, "timeout", bounds) - waitedMs);
@@ -244,7 +266,7 @@ function quorumParameter(api: RestContext, bucket: string, query: Query, name: "
   return typeof quorum === "number" ? checkedQuorum(name, quorum, api.node.bucketConfig(bucket).n) : quorum;
 }
 
-/** An empty cursor asks for the first page, so that a client can always send one. */
+/** Parses `limit` and `cursor`. An empty cursor asks for the first page, so that a client can always send one. */
 export function pageOf({ limits }: RestContext, query: Query): { readonly limit: number; readonly cursor?: string } {
   const limit = wholeNumber(query, "limit", { least: 1, most: limits.listLimitMax, unless: limits.listLimitDefault });
   const cursor = query.get("cursor") ?? "";

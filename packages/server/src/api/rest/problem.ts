@@ -82,12 +82,17 @@ export interface Problem extends Omit<Failure, "code"> {
   /** The paths at which a merge has unresolved conflicts. */
   readonly paths?: readonly { readonly path: string; readonly kind: string }[];
   /**
-   * If a document's write was based on an outdated version: the fields `merged` and `paths` of the current document.
+   * If the condition of a document's write has failed, as when it was based on an outdated version: the current
+   * document's value (`merged`) and conflicts (`paths`). They are added to the error's body, so that the client need
+   * not read again.
    */
   readonly current?: object | undefined;
 }
 
-/** Thrown when a request is invalid. The client receives the problem as its response, and nothing was changed. */
+/**
+ * Thrown to reject a request before it has changed anything, for example because it is invalid or not allowed. The
+ * client receives `problem` as its response.
+ */
 export class ProblemError extends Error {
   override readonly name = "ProblemError";
   readonly problem: Problem;
@@ -100,16 +105,16 @@ export class ProblemError extends Error {
 
 /**
  * A rejection that may be wrong, because it rests only on this member not knowing of something, such as a new token or
- * table. The member then catches up with a majority, and runs the request again (I520). So a handler may throw this
- * only before it has done anything.
+ * table. If a handler throws it synchronously, the member fetches the latest metadata from a majority, and runs the
+ * request once more (I520). So a handler may throw this only before it has done anything.
  */
 export class UnconfirmedRefusal extends ProblemError {}
 
 export const PROBLEM_TYPE = "application/problem+json";
 
 /**
- * Advice that mentions HTTP headers and methods. The node's own text does not, because it is also shown to clients that
- * use no HTTP.
+ * Advice that is appended to an error's text, by the error's name. It mentions HTTP headers and methods, which the
+ * node's own text does not, because that is also shown to clients that use no HTTP.
  */
 const advice: Partial<Record<ProblemName, string>> = {
   "too-many-siblings": "GET it, resolve them, and PUT the result with the Kvorum-Context of that GET",
@@ -120,11 +125,12 @@ const SAME_WRITE = "with the same Idempotency-Key another attempt is the same wr
 
 function detailOf({ code, detail: said, effect }: Problem, method: string | undefined, takesKey: boolean): string {
   const isChange = changesSomething(method);
-  // The advice to lower `r` is removed for writes other than PATCH. A PUT or a DELETE ignores that parameter, and reads
-  // with its bucket's quorum.
+  // The node's advice to lower `r` is removed for writes other than PATCH. A plain PUT or a DELETE ignores that
+  // parameter, and if it has to read, it uses its bucket's quorum.
   const detail = isChange && method !== "PATCH" ? said.replace(", or ask for fewer with r", "") : said;
   const isUnsure = code === "quorum-not-met" && isChange && effect === "unknown";
-  // An administrative change takes no idempotency key, and its error already says what to do, so no advice is added.
+  // An administrative change, such as one of a bucket's settings, takes no idempotency key, and its error already says
+  // what to do, so no advice is added.
   if (said.startsWith("an administrative change")) return said;
   const words = isUnsure && takesKey ? SAME_WRITE : advice[code];
   return words === undefined ? detail : `${detail}; ${words}`;
@@ -166,7 +172,10 @@ export function problemAnswer(problem: Problem, method?: string, takesKey = true
   return { status: problemKinds[problem.code].status, headers, body };
 }
 
-/** The value of `Retry-After` in whole seconds; undefined if a retry would not help. */
+/**
+ * The value of `Retry-After` in whole seconds: the wait that the error suggests, or one second for an overloaded node.
+ * Undefined for other errors, which get no such header.
+ */
 export function retryAfterSeconds(problem: Problem): string | undefined {
   if (problem.retryAfterMs === undefined) return problem.code === "overloaded" ? "1" : undefined;
   return String(Math.max(1, Math.ceil(problem.retryAfterMs / 1000)));

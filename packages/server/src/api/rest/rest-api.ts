@@ -1,6 +1,6 @@
 /**
- * The REST API: finds the route of a request, whose handler responds to it. All errors become problem documents (RFC
- * 9457).
+ * The REST API: finds the route of a request, and runs that route's handler. Errors are sent as
+ * `application/problem+json` (RFC 9457).
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { CERTIFICATE_TOPIC, openAccess, RuleCheck } from "@kvorum/core";
@@ -60,7 +60,10 @@ export interface RestApiOptions {
   readonly slowRequests?: SlowRequests;
   /** Decides who may send requests. If it is undefined, every request is allowed. */
   readonly access?: AccessControl & TokenAdmin;
-  /** What the risk report says of this node's certificate; undefined without TLS. */
+  /**
+   * Returns facts about this node's TLS certificate, such as its expiry, for the operators' report on what is at risk
+   * (`GET /v1/risk`). Undefined without TLS.
+   */
   readonly certificate?: (() => CertificateReport) | undefined;
   /** Returns this node's uptime, and its use of CPU and disk. */
   readonly usage?: () => Usage;
@@ -68,7 +71,10 @@ export interface RestApiOptions {
 }
 
 export interface RestApi extends HttpApi {
-  /** Ends the streams of events. Call it before the server closes, which would wait for them. */
+  /**
+   * Ends the console's streams of events, and stops sampling the traffic. Call it before the HTTP server closes, which
+   * would wait for those streams.
+   */
   close(): void;
 }
 
@@ -98,7 +104,10 @@ export const routes: readonly Route[] = [
 
 const router = new Router(routes);
 
-/** How long the deletion of a bucket waits for the inbox to remove that bucket's notes and resolutions. */
+/**
+ * The timeout for cleaning up after a deleted bucket: its keys are removed from the console's list of resolved
+ * conflicts, and from the notes that postpone or assign conflicts. The deletion waits for that.
+ */
 const FORGET_MS = 1_000;
 
 export function createRestApi(http: HttpContext, options: RestApiOptions): RestApi {
@@ -157,8 +166,8 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
 }
 
 /**
- * The permissions for a path without a route. It needs a valid token too, so that a client without one cannot learn
- * which paths exist.
+ * Stands in for the route of a request that matches none. It needs a valid credential too, so that a client without one
+ * cannot learn which paths exist.
  */
 const NO_ROUTE: RouteFacts = { operation: "other", needs: "credential", path: "" };
 

@@ -11,7 +11,10 @@ export interface Reach {
   readonly keys?: Keys | undefined;
 }
 
-/** The `reach` of a route that shows only its bucket's settings, and no keys. */
+/**
+ * The `reach` of a route (the keys that a caller's grant must cover) if it shows only its bucket's settings, and no
+ * keys.
+ */
 export const noKeys = (): Reach => ({ keys: "none" });
 
 export interface Route {
@@ -25,12 +28,12 @@ export interface Route {
    */
   readonly needs: Needs;
   /**
-   * The bucket and keys that the request touches, which a grant must cover (I1021). By default that is the key in the
-   * path, or else the path's whole bucket. A route that needs a permission, and has no bucket here or in its path,
-   * rejects all grants.
+   * Finds the bucket and keys that a request touches, which a caller's grant must cover (I1021). By default that is the
+   * key in the path, or else the path's whole bucket. A route that needs a permission, and has no bucket here or in its
+   * path, rejects all grants.
    */
   readonly reach?: (target: Target) => Reach;
-  /** The name in the metrics; undefined if the requests are not measured. */
+  /** The name under which the route's requests are counted in the metrics; undefined if they are not counted. */
   readonly operation: Operation | undefined;
   handle(exchange: Exchange, target: Target): void;
 }

@@ -1,18 +1,20 @@
 /**
- * Reads a request's path and query from the original URL. Routers and URL classes silently repair wrong encodings:
- * `%FF` becomes U+FFFD, `..` removes a segment, and `#` cuts off the rest. A store must not do that, because the result
- * would be a different key. So each part is decoded once, and invalid UTF-8 is refused.
+ * Reads a request's path and query from the original URL. Common routers and URL classes silently repair wrong
+ * encodings: `%FF` becomes U+FFFD, `..` removes a segment, and `#` cuts off the rest. A store must not do that, because
+ * the result would be a different key. So each part is decoded once, and invalid UTF-8 is refused.
  */
 import { ProblemError } from "./problem.js";
 
 export interface Target {
-  /** The encoded parts of the path between its slashes: `/v1/kv/a/b` gives `["", "v1", "kv", "a", "b"]`. */
+  /**
+   * The parts of the path between its slashes, still percent-encoded: `/v1/kv/a/b` gives `["", "v1", "kv", "a", "b"]`.
+   */
   readonly path: readonly string[];
-  /** The encoded text after the first `?`. */
+  /** The text after the first `?`, still percent-encoded. */
   readonly query: string;
 }
 
-/** The decoded parameters by name. */
+/** The percent-decoded parameters of a query, by name. */
 export type Query = ReadonlyMap<string, string>;
 
 const NO_PARAMETERS: Query = new Map();
@@ -26,7 +28,10 @@ export function parseTarget(url: string): Target {
   return { path: segmentsOf(path), query: mark < 0 ? "" : url.slice(mark + 1) };
 }
 
-/** The same as `path.split("/")`, which calls into V8's runtime and takes several times as long. */
+/**
+ * Gives the same result as `path.split("/")`. That would take several times as long, because it calls into V8's
+ * runtime.
+ */
 function segmentsOf(path: string): string[] {
   const segments: string[] = [];
   let from = 0;

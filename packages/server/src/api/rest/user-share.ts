@@ -1,13 +1,17 @@
-/** Keeps the HTTP requests of a grant's user within that user's share of the node (decision 93). */
+/**
+ * Applies the limits of a grant's user to HTTP requests, such as how many may run at once, so that one user cannot take
+ * more than a fair share of the node (decision 93).
+ */
 import { ok, PAGE_WORK, READ_WORK, valueBytesProblem, type Pool, type Reply, type Work } from "@kvorum/core";
 import type { Exchange } from "./exchange.js";
 import { ProblemError } from "./problem.js";
 import type { Route } from "./routes.js";
 
 /**
- * Runs `step` when the user's share allows it. The request then occupies that share until its response is sent. A watch
- * does not queue here, and takes slots instead ({@link holdPlace}). In a batch or a transaction, the handler queues the
- * work once it has read the body.
+ * Runs the handler `step`. A request with a grant first waits until its user's share, the limit on that user's work on
+ * this node, has room for it, and then counts against that share until its response is sent. Routes without an
+ * `operation`, such as a watch, do not wait here. Nor does a batch or a transaction, whose handler queues the work once
+ * it has read the body.
  */
 export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, step: (exchange: Exchange) => void): void {
   const { api, caller, operation, request } = exchange;
@@ -31,8 +35,8 @@ export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, ste
 }
 
 /**
- * Calls `run` with the time that is left of `timeoutMs`. A caller with a grant first waits until its user's share
- * allows this work; all others run at once.
+ * Calls `run` with the time that is left of `timeoutMs`. A caller with a grant first waits until the limits on its
+ * user's work on this node (the user's share) allow `work`; all others run at once.
  */
 export function inTurn<T>(
   exchange: Exchange,
@@ -46,16 +50,16 @@ export function inTurn<T>(
   api.node.shares.inTurn(caller, { ...work, timeoutMs, hangup: connection.hangup }, reply, (answer, waitedMs) => {
     const go = (): void => run(timeoutMs - waitedMs, answer, waitedMs);
     if (work.writes === 0 || waitedMs === 0) return go();
-    // The process may have been paused during the wait, and the client may have given up. So a write that has waited is
-    // checked for being stale (I1142).
+    // The process may have been paused during the wait, and the client may have given up. So the node checks a write
+    // that has waited, and may refuse it, since it could otherwise take effect long after its call has ended (I1142).
     api.node.attempts.screenWrite(exchange.requester, (refusal) => (refusal === undefined ? go() : answer(refusal)));
   });
 }
 
 /**
- * Takes one of the user's slots in `pool`, such as its watches, until the response has ended. `placesMax` is the pool's
- * size for all users.
- * @throws ProblemError if the user has no slot left
+ * Reserves one unit of a limited resource (`pool`), such as a watch, for the user of the caller's grant, until the
+ * response has ended. `placesMax` is the number of units for all users together.
+ * @throws ProblemError if this user may have no more of them
  */
 export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): void {
   const place = exchange.api.node.shares.hold(exchange.caller, pool, placesMax);
@@ -64,9 +68,9 @@ export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): vo
 }
 
 /**
- * Checks a value against the size limit of the caller's grant, for writes that do not go through `writing`, which does
- * that itself.
- * @throws ProblemError if it is too large
+ * Checks a value against the size limit of the caller's grant. Ordinary writes are checked by `writing` in
+ * key-calls.ts. This is for the others, such as the resolution of a conflict.
+ * @throws ProblemError if the value is too large
  */
 export function checkValueBytes({ caller }: Exchange, value: Uint8Array): void {
   const problem = valueBytesProblem(caller, value);

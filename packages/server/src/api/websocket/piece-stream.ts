@@ -14,53 +14,64 @@ const PIECE_BYTES = limits.webClientPieceBytesMax;
  */
 const CHUNK_BYTES = 256;
 /**
- * Buffered bytes are charged to the connection's memory budget in steps of this size, rounded down, so that ordinary
- * small requests need no accounting.
+ * The bytes that are buffered for a client's WebSocket are charged to the connection's memory budget in steps of this
+ * size, rounded down, so that ordinary small requests need no accounting.
  */
 const STEP_BYTES = 16 * 1024;
 /**
- * The limit for received bytes that `ws` has not yet delivered as a message. It allows for one nearly complete message,
- * the next chunk from the socket, and the overhead of both.
+ * The limit for bytes that were received but that the library `ws` has not yet delivered as a message. It allows for
+ * one nearly complete message, the next chunk from the socket, and the overhead of both. The bytes already delivered
+ * for the current frame are added to it. Beyond that, the connection is closed.
  */
 const UNDELIVERED_BYTES_MAX = 4 * PIECE_BYTES;
 /** The size of the header of a short WebSocket frame from a client. */
 const HEADER_BYTES = 6;
 /**
- * How many pings, pongs and empty messages a client may send in each `webClientPingMs`. Browsers send only pongs, but a
- * proxy may ping.
+ * How many pings, pongs and empty messages a client may send in each `webClientPingMs` before its connection is closed.
+ * Browsers send only pongs, but a proxy may ping.
  */
 const EMPTY_MAX = 32;
 
-/** Stands in for a TCP socket: it has those of a socket's events and methods that `FrameConnection` uses. */
+/**
+ * Presents the binary messages of a client's WebSocket as a stream of bytes. It stands in for a TCP socket, and has
+ * those of a socket's events and methods that `FrameConnection` uses to read and write the peer protocol's frames.
+ */
 export class PieceStream extends EventEmitter {
   readonly connecting = false;
   /**
-   * The bytes of all binary messages so far. Pongs do not count, so a client that only responds to pings counts as
-   * idle.
+   * The bytes of all binary messages so far, by which the network tells whether the connection is idle. Pongs do not
+   * count, so a client that only responds to pings counts as idle.
    */
   bytesRead = 0;
   /** If the stream has ended because the client violated the protocol or a limit, the description of that violation. */
   violation: string | undefined;
   readonly #socket: WebSocket;
   /**
-   * The bytes received since the last complete frame of the peer protocol. Delivered ones were passed on as messages.
-   * Undelivered ones still wait in `ws`, or were only WebSocket framing.
+   * The bytes received since the last complete frame of the peer protocol, in two counts. Delivered bytes were passed
+   * on as WebSocket messages. Undelivered ones still wait in the library `ws`, or were only WebSocket framing.
    */
   #deliveredBytes = 0;
   #undeliveredBytes = 0;
   /**
-   * The sizes of two chunks from the socket: the latest, and the one in which the last frame ended. The second may
-   * still be in memory, because it can also hold the start of the next message.
+   * The sizes of two chunks from the socket, for estimating the connection's memory: the latest chunk (`#chunkBytes`),
+   * and the one in which the last frame of the peer protocol ended (`#carriedBytes`). That one may still be in memory,
+   * because it can also hold the start of the next message.
    */
   #chunkBytes = 0;
   #carriedBytes = 0;
-  /** The number of chunks read from the socket since the last message. */
+  /**
+   * The number of chunks read from the socket since the last WebSocket message. Each is charged for its overhead in
+   * memory.
+   */
   #chunks = 0;
   #heldBytes = 0;
   #empties = 0;
   #heardMs: number;
   #pingedMs: number;
-  /** When the incomplete frame last made enough progress (`webClientProgressBytes`), and its size at that time. */
+  /**
+   * When the frame that is being received began, or last grew by `webClientProgressBytes`, and its size at that time.
+   * If that is too long ago, the client is disconnected for sending too slowly.
+   */
   #grown: { readonly atMs: number; readonly bytes: number } | undefined;
   #writingSinceMs: number | undefined;
 
@@ -82,8 +93,8 @@ export class PieceStream extends EventEmitter {
   }
 
   /**
-   * Sends the bytes one piece at a time. The end of each piece shows progress, so a client that reads slowly can be
-   * told from one that reads nothing.
+   * Sends the bytes as a series of WebSocket messages of at most `PIECE_BYTES`, each when the previous one was written.
+   * The end of each shows progress, so a client that reads slowly can be told from one that reads nothing.
    */
   write(bytes: Uint8Array, done: (error?: Error | null) => void): void {
     this.#writingSinceMs = this.below.clock.monotonicMs();
@@ -110,7 +121,10 @@ export class PieceStream extends EventEmitter {
     this.#socket.terminate();
   }
 
-  /** Call this for each complete frame of the peer protocol. It restarts the counts of bytes and of progress. */
+  /**
+   * Call this for each complete frame of the peer protocol. It resets the counts of received bytes, and the timer that
+   * detects a frame which arrives too slowly.
+   */
   framed(): void {
     this.#deliveredBytes = this.#undeliveredBytes = 0;
     this.#carriedBytes = this.#chunkBytes;
@@ -119,7 +133,8 @@ export class PieceStream extends EventEmitter {
 
   /**
    * Sends a ping if one is due, and checks the timeouts. If the client has exceeded one, returns the reason for closing
-   * the connection. Call this a few times a second.
+   * the connection. `isInFrame` says that a frame of the peer protocol is partly received. Call this a few times a
+   * second.
    */
   check(nowMs: number, isInFrame: boolean): string | undefined {
     if (nowMs - this.#pingedMs >= limits.webClientPingMs) {
@@ -169,8 +184,9 @@ export class PieceStream extends EventEmitter {
   }
 
   /**
-   * Charges the bytes that are buffered in `ws` to the connection's memory budget, and closes the connection if they do
-   * not fit. Delivered bytes of an incomplete frame are left out, because `FrameConnection` counts those.
+   * Charges the bytes that are buffered in the library `ws` to the connection's memory budget, and closes the
+   * connection if they do not fit. Bytes of an incomplete frame that `ws` has already delivered as messages are left
+   * out, because `FrameConnection` counts those.
    */
   #count(): void {
     if (this.#undeliveredBytes > UNDELIVERED_BYTES_MAX + this.#deliveredBytes)
@@ -184,8 +200,8 @@ export class PieceStream extends EventEmitter {
   }
 
   /**
-   * Ends the stream for a violation by emitting `close` at once. Waiting for the socket to close would let `ws` go on
-   * delivering the messages that it has already read.
+   * Ends the stream because the client has violated the protocol or a limit, by emitting `close` at once. Waiting for
+   * the socket to close would let the library `ws` go on delivering the messages that it has already read.
    */
   #refuse(violation: string): void {
     this.violation ??= violation;

@@ -36,10 +36,13 @@ export class WebClients {
   readonly #options: TcpNetworkOptions;
   readonly #http: HttpContext;
   readonly #log: ThrottledLog;
-  /** Created only when the first client connects, because a network runs a timer. */
+  /**
+   * The network that speaks the peer protocol over the WebSockets. It is created only when the first client connects,
+   * because it runs a timer.
+   */
   #network: TcpNetwork | undefined;
 
-  /** `options` are those of the peer port's network. */
+  /** `options` are those with which the node serves the peer protocol over TCP. The WebSockets use an adapted copy. */
   constructor(options: TcpNetworkOptions, http: HttpContext) {
     this.#options = options;
     this.#http = http;
@@ -67,8 +70,8 @@ export class WebClients {
   }
 
   /**
-   * Closes the clients' WebSockets. Call this after the node has stopped, so that they learn which of their requests
-   * were read, like the clients on the peer port (I1043).
+   * Closes the clients' WebSockets. Call this after the node has stopped, so that each client is first told which of
+   * its requests was the last that the node has read, like the clients on the peer port (I1043).
    */
   close(done: () => void): void {
     if (this.#network === undefined) done();
@@ -93,14 +96,14 @@ export class WebClients {
       (options, _, stats) => new WebConnection(stream, options, handler, stats),
     );
     connection.outlivesServer = true;
-    // Until the client has sent its greeting, the connection counts as waiting for it, and so is among the first to be
-    // closed when memory is short.
+    // Until the client has sent its greeting, the first frame, the connection is marked as waiting for the client. So
+    // it is among the first to be closed when memory is short.
     connection.expects(true);
   }
 
   /**
-   * Handles a client's first frame, its greeting. The client takes one of the slots for long-lived connections, and
-   * keeps it only if it is admitted.
+   * Handles a client's first frame, the greeting with its credential. The number of long-lived connections is limited,
+   * so the client is refused if no slot is free. It keeps its slot only if the node admits it.
    */
   #greet(session: TcpSession, frame: Frame, connection: Connection): void {
     const { connections, clock } = this.#http;
@@ -127,11 +130,12 @@ export class WebClients {
         helloTimeoutMs: limits.webClientWaitMs,
         idleTimeoutMs: limits.webClientIdleMs,
         lingerMs: limits.webClientLingerMs,
-        // This timeout for a whole response is off, because `PieceStream` has its own for each piece.
+        // The network's timeout for writing a whole response is off, because `PieceStream` has its own for each
+        // WebSocket message.
         stallTimeoutMs: Infinity,
       },
-      // This handler leaves out `challenge` and `markers`, so that nothing meant for members is ever sent to these
-      // clients.
+      // Unlike the peer port's handler, this one has no `challenge` and no `markers`. Those produce messages for other
+      // members, which must never be sent to a WebSocket client.
       handler: {
         admit: (hello, certified, own, remote) =>
           hello.role === "client" ? handler.admit(hello, certified, own, { ...remote, connectionsMax }) : ONLY_CLIENTS,

@@ -1,4 +1,4 @@
-/** The frames of one client over a WebSocket. */
+/** A connection of the peer protocol that runs over a client's WebSocket instead of a TCP socket. */
 import { certifiedBy, distrustOf } from "@kvorum/client/internal";
 import type { Certified } from "@kvorum/core";
 import { PeerConnection, type OpenPipe } from "../../network/tcp/peer-connection.js";

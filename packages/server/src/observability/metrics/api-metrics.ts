@@ -8,7 +8,10 @@ export interface ApiLoad {
   readonly cut: number;
 }
 
-/** `api` is the second word of the metrics' names, as in `kvorum_http_connections`. */
+/**
+ * Adds the metrics of one server's connections. `api` is the second word of their names, as in
+ * `kvorum_http_connections`, and `bytesMax` is the limit for the connections' memory.
+ */
 export function addApiMetrics(registry: Registry, api: string, load: ApiLoad, bytesMax: number): void {
   const stats = (): ApiLoad => load;
   addGauges(registry, stats, [

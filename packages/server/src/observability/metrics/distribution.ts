@@ -4,7 +4,9 @@
  */
 
 interface Series {
-  /** The number of values in each bucket. The last bucket contains the values above all bounds. */
+  /**
+   * The number of observed values in each bucket of the histogram. The last bucket counts the values above all bounds.
+   */
   readonly counts: Float64Array;
   sum: number;
 }

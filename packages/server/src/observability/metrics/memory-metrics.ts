@@ -1,4 +1,7 @@
-/** Metrics of the budget of memory and its shares. */
+/**
+ * Metrics of the node's memory: its budget for caches and buffers (`--memory`), the shares into which that is divided,
+ * and what is really in use.
+ */
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { MemoryReport } from "../memory-report.js";
 import { addGauges } from "./readings.js";

@@ -12,8 +12,8 @@ import { HotKeys } from "../traffic/hot-keys.js";
 import { version } from "../../base/version.js";
 
 /**
- * The operation names under which requests are counted. They are the same for HTTP, the peer protocol and embedded
- * nodes.
+ * The operation names under which requests are counted in the metrics. The HTTP API, the peer protocol and embedded
+ * nodes use the same name for the same operation.
  */
 export type Operation =
   | "get"
@@ -59,11 +59,11 @@ const SIBLINGS = [1, 2, 3, 4, 5, 7, 10, 25, 50, 100, 256];
 
 export class NodeMetrics {
   readonly registry = new Registry();
-  /** The count of the most requested keys. Each API reports to it the keys that clients read and write. */
+  /** Finds the most requested keys. The APIs report to it each read or write of a single key. */
   readonly hotKeys = new HotKeys(systemClock);
   /**
-   * The number of requests by operation and result. It is passed to prom-client only when Prometheus asks, because its
-   * counters are slow.
+   * The number of requests by operation and result. It is copied into prom-client's counter only when Prometheus asks,
+   * because that library's counters are too slow to update for every request.
    */
   readonly answers = new Map<Operation, Map<string, number>>();
   readonly seconds = new Distribution(
@@ -79,8 +79,8 @@ export class NodeMetrics {
   );
 
   /**
-   * The node's statistics for the current scrape. All metrics share one call of `count`, because counting keys takes
-   * time.
+   * The node's statistics for the current scrape, or undefined until a metric needs them. All metrics of a scrape share
+   * this copy, because counting keys takes time.
    */
   #stats: NodeStats | undefined;
 
@@ -111,7 +111,7 @@ export class NodeMetrics {
     this.seconds.observe(seconds, operation);
   }
 
-  /** Counts one read that found `count` siblings. */
+  /** Counts one read that found `count` versions with a value, which is 1 for a key without siblings. */
   observeSiblings(count: number): void {
     this.siblings.observe(count);
   }

@@ -17,7 +17,7 @@ export function addProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS });
   const delays = monitorDelays();
   if (delays === undefined) return;
-  // At each scrape, the `collect` of this gauge sets all others of the event loop.
+  // At each scrape, the `collect` of this gauge also sets prom-client's other gauges for the event loop's delay.
   const lag = registry.getSingleMetric("nodejs_eventloop_lag_seconds") as Gauge & { collect: () => void };
   const collectLag = lag.collect;
   lag.collect = () => {
@@ -30,7 +30,7 @@ export function addProcessMetrics(registry: Registry): void {
   };
 }
 
-/** Undefined in a runtime that cannot measure them. */
+/** Starts a histogram of the event loop's delays that needs no timer. Undefined in a runtime that cannot do that. */
 function monitorDelays(): Delays | undefined {
   try {
     const delays = monitorEventLoopDelay({ samplePerIteration: true });

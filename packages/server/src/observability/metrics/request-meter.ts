@@ -1,6 +1,6 @@
 /**
- * Counts requests that do not use HTTP: those of clients over the peer protocol, and those of the program that a node
- * is embedded in. They appear in the same metrics as requests over HTTP (`kvorum_requests_total`,
+ * Counts requests that do not arrive as HTTP requests: those of clients over the peer protocol, and those of the
+ * program that a node is embedded in. They appear in the same metrics as requests over HTTP (`kvorum_requests_total`,
  * `kvorum_request_seconds`, `kvorum_siblings`).
  */
 import type { EmbeddedApi } from "@kvorum/client/internal";
@@ -27,8 +27,9 @@ export class RequestMeter {
   ) {}
 
   /**
-   * Wraps `link`, on which the reply to this message is sent, so that the reply also counts the request. For a message
-   * that is not a client's request, returns `link` itself.
+   * Wraps `link`, the connection on which the reply to this message is sent, so that sending the reply also counts the
+   * request in the metrics. Returns `link` itself if the message is not from a client, or is of a kind that is not
+   * counted.
    */
   link({ message, requestId }: Envelope, link: Link): Link {
     const operation = link.hello.role === "client" && requestId !== 0 ? operationOf(message) : undefined;
@@ -45,8 +46,8 @@ export class RequestMeter {
         // `send-again` asks the client to repeat the request, so only the repetition is counted.
         if (answer.kind === "send-again") return link.reply(id, answer);
         const failure = answer.kind === "failed" ? answer.failure : undefined;
-        // Each value that a batch has stored counts as one put. The client sends the others again as single puts, which
-        // are counted then.
+        // Each value that a batch has stored counts as one put. The client sends the batch's other values again as
+        // single puts, which are counted then.
         const puts =
           answer.kind === "client-puts-said" ? answer.results.filter((result) => result === "stored").length : 1;
         for (let put = 0; put < puts; put++)
@@ -56,7 +57,10 @@ export class RequestMeter {
     };
   }
 
-  /** Returns the same API, which also counts the requests. */
+  /**
+   * Wraps an embedded node's API so that its reads, writes, queries and changes of buckets are counted in the metrics.
+   * Other calls, such as watches, are passed on uncounted.
+   */
   api(api: EmbeddedApi): EmbeddedApi {
     const counted = <T>(operation: Operation, reply: Reply<T>): Reply<T> => {
       const startedMs = this.clock.monotonicMs();

@@ -21,12 +21,13 @@ import { version } from "../../base/version.js";
  */
 export function spanObserver(self: string, primitives: Primitives): RequestObserver | undefined {
   const tracer = trace.getTracer("kvorum", version);
-  // Only a registered provider gives a span a valid context. The probe span is never ended, so it is not exported.
+  // Only a registered tracer provider gives a span a valid context, so a test span shows whether there is one. That
+  // span is never ended, so it is not exported.
   if (!isSpanContextValid(tracer.startSpan("probe", { root: true }).spanContext())) return undefined;
   return (request) => {
     const { operation, via, key, startedAtMs } = request;
-    // The peer protocol carries no trace context, so its requests get root spans. The context that happens to be active
-    // when their bytes arrive belongs to another request.
+    // The peer protocol carries no OpenTelemetry context, so its requests get root spans. The context that happens to
+    // be active when their bytes arrive belongs to another request.
     const hasParent = via === "http" || via === "dynamodb" || via === "embedded";
     const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
     const span = tracer.startSpan(
@@ -48,7 +49,10 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
   };
 }
 
-/** The times of a request are those of `performance.now()`, which OpenTelemetry accepts as they are. */
+/**
+ * Ends a request's span, after adding a child span for each replica that was asked. The request's times are those of
+ * `performance.now()`, which OpenTelemetry accepts as they are.
+ */
 function endSpan(tracer: Tracer, span: Span, { startedAtMs, answeredAtMs, failure }: Request, path: Trace): void {
   const parent = trace.setSpan(ROOT_CONTEXT, span);
   for (const { node, role, asked, askedMs, answeredMs, gaveUpMs, answer, counted } of path.replicas) {

@@ -32,8 +32,9 @@ export function addStoreMetrics(registry: Registry, stats: () => LogStats, parti
       const { liveBytes, liveBytesByPartition: all } = stats();
       const count = partitions();
       const sumOf = (from: number, to?: number): number => all.slice(from, to).reduce((sum, bytes) => sum + bytes, 0);
-      // The store keeps the history and the journal under the two partition numbers that follow the ring's last
-      // partition (design/formats/data-folder.md).
+      // The store counts live bytes by partition. It keeps the history of overwritten values, and the journal of
+      // deduplication records, under the two partition numbers that follow the ring's last partition
+      // (design/formats/data-folder.md).
       this.set({ kind: "records" }, sumOf(0, count));
       this.set({ kind: "history" }, sumOf(count, count + 1));
       this.set({ kind: "journal" }, sumOf(count + 1));

@@ -1,4 +1,6 @@
-/** The metrics of subscriptions. Each member reports what waits in its own change feed. */
+/**
+ * The metrics of subscriptions. Each member reports the changes in its own change feed that workers have yet to handle.
+ */
 import type { SubscriptionView } from "@kvorum/core";
 import { Gauge, type Registry } from "prom-client";
 import type { MetricDefinition } from "./readings.js";

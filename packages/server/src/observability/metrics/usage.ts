@@ -32,8 +32,8 @@ export function watchUsage(
   let folderBytes: number | null = null;
   let isMeasuring = false;
   const measureDisk = async (): Promise<void> => {
-    // Only one measurement runs at a time. On a disk that hangs, each further one would block another thread of the
-    // pool.
+    // Only one measurement of the disk runs at a time. On a disk that hangs, each further one would block another
+    // thread of Node's thread pool.
     if (isMeasuring) return;
     isMeasuring = true;
     disk = (await diskSpace(folder)) ?? null;

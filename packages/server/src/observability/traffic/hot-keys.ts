@@ -4,13 +4,22 @@
  */
 import type { Clock } from "@kvorum/core";
 
-/** The number of counters. A key with more than this fraction (1/256) of all requests always has one. */
+/**
+ * How many keys are tracked at once in the search for the most requested ones. A key with more than 1/256 of the
+ * counted requests is always among them.
+ */
 const COUNTERS_MAX = 256;
-/** At most this many requests are counted each second, on average. */
+/**
+ * The target for how many requests are sampled each second to find the most requested keys. A busier node skips the
+ * others.
+ */
 const COUNTED_A_SECOND = 250;
-/** The sampling rate is adapted after this many counted requests. */
+/**
+ * The rate at which requests are sampled is recomputed after this many samples at the latest, so that it follows the
+ * load.
+ */
 const ADAPT_AFTER = 1_000;
-/** A key with a smaller share of all requests is not reported. */
+/** A key with a smaller share of the node's reads and writes of single keys is not reported as hot. */
 const SHARE_MIN = 0.001;
 
 interface Counter {
@@ -20,7 +29,7 @@ interface Counter {
 }
 
 export interface HotKey {
-  /** The key's ID: `bucket/key` in UTF-8. */
+  /** The key's encoded ID: its bucket, its key and, in an ordered bucket, its sort key. `namesOf` decodes it. */
   readonly id: Buffer;
   /** The key's reads and writes per second. */
   readonly reads: number;
@@ -37,7 +46,10 @@ export interface HotKeyReport {
 }
 
 export class HotKeys {
-  /** How many requests to skip until the next one is counted. That one counts for `#stride` requests. */
+  /**
+   * Only a sample of the requests is counted. Each request lowers this number, and the one that brings it to 0 is
+   * counted. It stands for `#stride` requests, the mean gap between two samples.
+   */
   #skip = 1;
   #stride = 1;
   #counted = 0;
@@ -64,8 +76,8 @@ export class HotKeys {
   }
 
   /**
-   * Starts a new sketch, and drops all but the previous one. A report adds up those two, so it covers only recent
-   * requests.
+   * Starts a new sketch (a set of counters for the most requested keys), and keeps only the previous one besides. A
+   * report adds up those two, so it covers only recent requests.
    */
   turn(): void {
     this.#last = this.#current;
@@ -118,7 +130,7 @@ export class HotKeys {
 }
 
 class Sketch {
-  /** For each tracked key, its slot: its index in the arrays below. */
+  /** For each tracked key, its slot: its index in `#names` and in the arrays of counts. */
   readonly #places = new Map<string, number>();
   readonly #names: string[] = [];
   readonly #reads = new Float64Array(COUNTERS_MAX);
@@ -146,7 +158,10 @@ class Sketch {
     }
   }
 
-  /** Gives a new key a free slot, or that of the key with the lowest count. */
+  /**
+   * Gives a new key a free slot or, if there is none, that of the key with the lowest count. It inherits that count in
+   * `#counts`, as the Space-Saving algorithm requires.
+   */
   #placeFor(name: string): number {
     let place = this.#names.length;
     if (place === COUNTERS_MAX) {

@@ -8,8 +8,8 @@ import type { NodeMetrics, Operation } from "../metrics/node-metrics.js";
 export const SAMPLE_MS = 15_000;
 export const SAMPLES_MAX = 240;
 /**
- * A report includes the unfinished sample only once it covers this much time, because its rates would be too inaccurate
- * before.
+ * A report of the traffic includes the current, unfinished sample only once that covers this much time, because its
+ * rates would be too inaccurate before.
  */
 const PART_MS = 1_000;
 
@@ -18,21 +18,24 @@ const PART_MS = 1_000;
  */
 export type IsFault = (result: string) => boolean;
 
-/** Counts since the node's start. */
+/** The node's counts of requests since its start. A sample of the traffic is the difference between two of these. */
 interface Totals {
   readonly reads: number;
   readonly writes: number;
   readonly failed: number;
   readonly refused: number;
   readonly conflicts: number;
-  /** The number of reads, and of writes, in each bucket of the metrics' latency histogram. */
+  /**
+   * The number of reads, and of writes, in each bucket of the metrics' latency histogram. Percentiles are estimated
+   * from them.
+   */
   readonly readTimes: Float64Array;
   readonly writeTimes: Float64Array;
 }
 
 /**
- * The fields of a sample. Rates are per second, and latency percentiles are in milliseconds. A percentile is null if
- * there was no such request.
+ * The fields of a sample, which describes a node's traffic during one interval. Rates are per second, and latency
+ * percentiles are in milliseconds. A percentile is null if there was no such request.
  */
 export const sampleFields = [
   "reads",
@@ -53,7 +56,8 @@ export type SampleColumns = { readonly [Field in keyof Sample]: readonly (number
 export interface TrafficReport extends SampleColumns {
   readonly everyMs: number;
   /**
-   * When the first sample began, in milliseconds since the epoch. The samples of all members begin at the same times.
+   * When the first sample began, in milliseconds since the epoch. It is a multiple of `everyMs`, so that the samples of
+   * different members line up.
    */
   readonly since: number;
 }
@@ -64,7 +68,10 @@ const BLANK = Object.fromEntries(sampleFields.map((field) => [field, null])) as 
 
 export class TrafficSamples {
   readonly #samples: Sample[] = [];
-  /** The number of the next sample: the time of its beginning, divided by {@link SAMPLE_MS}. */
+  /**
+   * The number of the sample that is being collected: the wall-clock time of its beginning, divided by
+   * {@link SAMPLE_MS}.
+   */
   #next: number;
   #before: Totals;
   #beforeAtMs: number;
@@ -88,7 +95,8 @@ export class TrafficSamples {
     // The number of the sample that has just ended. The timer may fire a little early, so the time is rounded to the
     // nearest boundary between samples.
     const slot = slotAt(this.clock.wallMs() + SAMPLE_MS / 2) - 1;
-    // Periods without a sample, as when the machine was asleep, get blank ones, so that later samples keep their times.
+    // Intervals for which no sample was taken, as when the machine was asleep, get blank ones. A sample's time follows
+    // from its position in the list, so later ones would otherwise be misdated.
     for (let missed = Math.min(SAMPLES_MAX, slot - this.#next); missed > 0; missed--) this.#add(BLANK);
     this.#add(this.#current());
     this.#next = Math.max(this.#next, slot + 1);
@@ -96,7 +104,9 @@ export class TrafficSamples {
     this.#beforeAtMs = this.clock.monotonicMs();
   }
 
-  /** All samples, the last of which may not be complete. */
+  /**
+   * The stored samples of the traffic, oldest first, followed by the unfinished one if that covers at least `PART_MS`.
+   */
   report(): TrafficReport {
     const isPart = this.clock.monotonicMs() - this.#beforeAtMs >= PART_MS;
     const samples = isPart ? [...this.#samples, this.#current()] : this.#samples;

@@ -1,6 +1,6 @@
 /**
- * The last slow requests with their traces, in memory. The node writes them to its log, from which this class copies
- * them.
+ * Keeps the latest slow requests with their traces in memory, for `GET /v1/slow-requests`. The node reports each by a
+ * call of its log function, which `SlowRequests` wraps.
  */
 import { SLOW_REQUEST, SYSTEM_BUCKET, type Clock, type Log, type Trace } from "@kvorum/core";
 
@@ -28,7 +28,10 @@ export class SlowRequests {
 
   constructor(readonly clock: Clock) {}
 
-  /** Returns a log that also remembers slow requests. */
+  /**
+   * Wraps `log`, so that the slow requests which the node logs are also added to `list`, except for those in its system
+   * bucket.
+   */
   watching(log: Log): Log {
     return (level, event, about) => {
       if (event === SLOW_REQUEST && about !== undefined && about["bucket"] !== SYSTEM_BUCKET) this.#add(about);

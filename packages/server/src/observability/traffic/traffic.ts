@@ -8,13 +8,13 @@ import type { NodeMetrics } from "../metrics/node-metrics.js";
 import { TrafficSamples, type IsFault } from "./samples.js";
 import type { SlowRequests } from "./slow-requests.js";
 
-/** The topics on which members ask each other for reports. */
+/** The names of the reports about clients' traffic, by which one member asks the others for them. */
 export type TrafficTopic = "traffic" | "hot-keys" | "slow-requests";
 
 const HOT_KEYS_MAX = 50;
 /**
- * The count of hot keys starts anew after this many samples, which is 30 seconds. A report includes the previous count,
- * and so covers the last 30 to 60 seconds.
+ * The count of the most requested (hot) keys starts anew after this many samples of the traffic, which is 30 seconds. A
+ * report includes the previous count, and so covers the last 30 to 60 seconds.
  */
 const SAMPLES_A_TURN = 2;
 

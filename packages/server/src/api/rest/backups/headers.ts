@@ -1,14 +1,14 @@
 /** The HTTP headers with which a client resumes the download of a snapshot. */
 
 /**
- * In a request: a name that the client chooses for the snapshot, so that it can ask for the rest after a broken
- * connection.
+ * In a request for a backup: a name that the client chooses for the node's snapshot, so that it can ask for the rest
+ * after a broken connection.
  */
 export const SNAPSHOT_HEADER = "Kvorum-Snapshot";
-/** In a request: how many bytes of the named snapshot the client has received already. */
+/** In a request that resumes the download of a backup's snapshot: how many bytes the client has received already. */
 export const OFFSET_HEADER = "Kvorum-Offset";
 /**
- * In the response for a named snapshot: its whole length in bytes. Proxies may change `Content-Length`, but not this
- * header.
+ * In the response with a backup's snapshot, if the client has named that in order to resume its download: the
+ * snapshot's whole length in bytes. Proxies may change `Content-Length`, but not this header.
  */
 export const LENGTH_HEADER = "Kvorum-Length";

@@ -36,8 +36,8 @@ const NOT_BEGUN: Failure = {
 export class Batch {
   readonly #deadlineAtMs: number;
   /**
-   * For each key ID, the result of the latest operation on that key. The next operation on the key waits for it, so
-   * that they run in order.
+   * For each key ID, the promised result of the batch's latest operation on that key. The next operation on the key
+   * waits for that promise, so that they run in order.
    */
   readonly #last = new Map<string, Promise<object>>();
   readonly #reads: RequestReads;
@@ -45,8 +45,9 @@ export class Batch {
   #readBytes = 0;
   #wasRefused = false;
   /**
-   * The error from asking a majority for the bucket settings, if that has failed. An operation with a sort key then
-   * gets this error, because this member cannot be sure that its bucket is not ordered.
+   * The error from asking a majority of the members for the latest bucket settings, if that has failed. An operation
+   * with a sort key, in a bucket that this member does not know as ordered, then gets this error instead of "not
+   * ordered", which might be wrong.
    */
   #unheard: Failure | undefined;
   readonly #mayLackKinds: boolean;
@@ -81,9 +82,9 @@ export class Batch {
   }
 
   /**
-   * Calls `begin` when it is known which buckets are ordered. If an operation has a sort key for a bucket that this
-   * member does not know as ordered, the member may have missed that setting, so it first catches up with a majority
-   * (I520).
+   * Calls `begin` once the batch's operations can be validated, which needs to know the buckets that are ordered (have
+   * sort keys). If an operation has a sort key for a bucket that this member does not know as ordered, the member may
+   * have missed that setting, so it first asks a majority for it (I520). `begin` is also called if that fails.
    */
   whenKindsAreKnown(begin: () => void): void {
     if (!this.#mayLackKinds) return begin();
@@ -146,7 +147,8 @@ export class Batch {
       const { length } = got.body;
       const isLeftOut = this.#readBytes >= limits.batchBytesMax && length > 0;
       const answerBytes = isLeftOut ? 0 : length;
-      // A merged item takes about twice the memory, because the response has the merged value as well as the siblings.
+      // If the client has asked for merged values, an item takes about twice the memory, because the response has the
+      // merged value as well as the siblings.
       const keptBytes = this.#merges === undefined ? answerBytes : 2 * answerBytes;
       if (!this.#reads.got(length, keptBytes, answerBytes)) return problemDocument(NO_ROOM_TO_READ, "POST");
       if (isLeftOut) return full();
@@ -173,11 +175,11 @@ export class Batch {
     const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
     refuse(problem);
     const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
-    // Each operation gets its own idempotency key: the batch's, a line break, and its index. This cannot collide with a
-    // client's own keys, which contain no line break.
+    // If the batch has an idempotency key, each operation gets one of its own: the batch's, a line break, and the
+    // operation's index. This cannot collide with the keys that clients send, which contain no line break.
     const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
-    // A null context says that the client's read found nothing, like an empty `Kvorum-Context`. In a strongly
-    // consistent bucket it is ignored, because all reads there return a null context.
+    // A null context says that the client's read found nothing, like an empty header `Kvorum-Context`. In a strongly
+    // consistent bucket a null is ignored, because all reads there return a null context.
     const context = fields.context === null && !isRegister(id) ? "" : (fields.context ?? undefined);
     const headers = { ...contextOf(context, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);

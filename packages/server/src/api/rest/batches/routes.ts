@@ -1,4 +1,7 @@
-/** `POST /v1/batch`: many reads and writes in one request. Each runs, and gets its result, as if it had come alone. */
+/**
+ * `POST /v1/batch`: many reads and writes in one request. They share its timeout and quorums, but each succeeds or
+ * fails on its own, and gets its own result.
+ */
 import { ok } from "@kvorum/core";
 import { eachOf } from "../../../conflicts/at-once.js";
 import { paced } from "../../../base/pacing.js";
@@ -13,7 +16,8 @@ import { parseQuery, type Target } from "../target.js";
 import { Batch, BATCH_PATH } from "./batch.js";
 
 export const batchRoutes: readonly Route[] = [
-  // The route needs only a valid token. Each operation's permissions are checked once the body has named its bucket.
+  // The route itself needs only a valid token or grant. Each operation's permissions are checked once the body has
+  // named its bucket.
   { method: "POST", path: BATCH_PATH, needs: "credential", operation: "batch", handle: batch },
 ];
 

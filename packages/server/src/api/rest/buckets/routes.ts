@@ -46,7 +46,7 @@ function list(exchange: Exchange, { query }: Target): void {
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
-        // The bucket of a table that was just deleted may still be in the list, and is left out.
+        // The bucket that held the items of a just deleted DynamoDB table may still be in the list, and is left out.
         .filter(({ name }) => !isTableBucket(name) || api.tables?.catalog.ofBucket(name) !== undefined)
         .map(({ name, keys, total, estimated }) => {
           const { consistency, ordered } = api.node.bucketConfig(name);
@@ -67,7 +67,10 @@ function list(exchange: Exchange, { query }: Target): void {
   );
 }
 
-/** Buckets need not be created. One that was never configured has the default settings. */
+/**
+ * Responds with a bucket's settings. Buckets need not be created, so one that was never configured has the defaults. If
+ * this member knows nothing of the bucket, it first asks a majority, since it may have missed the settings.
+ */
 function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
@@ -119,7 +122,10 @@ function remove(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Deletes a page of keys. The client sends the cursor back until there is none. */
+/**
+ * Deletes one page of a bucket's keys, and responds with a cursor. To empty the bucket, the client repeats the request
+ * with that cursor until none is returned.
+ */
 function empty(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   order(exchange, target, emptyOrder, SMALL, (keys, { cursor }, by) =>

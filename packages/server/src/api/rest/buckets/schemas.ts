@@ -1,4 +1,4 @@
-/** The JSON documents about buckets: their settings, and lists of buckets and keys. */
+/** Zod schemas of the JSON bodies about buckets: their settings, and lists of buckets and keys. */
 import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS, type EverySetting } from "@kvorum/core";
 import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
 import { z } from "zod";

@@ -1,4 +1,4 @@
-/** The WebSocket of clients, as OpenAPI describes it. */
+/** The route at which the client library opens its WebSocket, as OpenAPI describes it. */
 import { CLIENT_PATH, CLIENT_PROTOCOL } from "../../websocket/web-clients.js";
 import { problems, type OperationDescription } from "../openapi/responses.js";
 

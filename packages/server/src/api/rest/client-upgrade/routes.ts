@@ -1,6 +1,6 @@
 /**
- * The route at which the client library opens its WebSocket, for example from a web page. The token comes in the
- * protocol's greeting, so headers and cookies grant no access (I1040).
+ * The route at which the client library opens its WebSocket, for example from a web page. The client's token comes in
+ * its first frame on that WebSocket, so HTTP headers and cookies give no access (I1040).
  */
 import { offers, upgradeProblem } from "../../../network/http/upgrades.js";
 import { CLIENT_PATH, CLIENT_PROTOCOL } from "../../websocket/web-clients.js";

@@ -1,6 +1,6 @@
 /**
- * Changes of the membership over HTTP: shows what a change would move, lets a member leave or stay, and removes a dead
- * one.
+ * Changes of the membership over HTTP: shows how much data a change would move, starts or cancels a member's departure,
+ * and removes a dead member.
  */
 import type { ChangeView, MemberChange, RemovalView, StayView } from "@kvorum/core";
 import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
@@ -13,7 +13,7 @@ import type { Query, Target } from "../target.js";
 const PLACE_OF_NAME = 4;
 const changes = ["join", "leave", "remove"] as const;
 
-/** Returns what a change would move, without making it. */
+/** Responds with how much data a member's joining, leaving or removal would move, without making that change. */
 export function plan(exchange: Exchange, target: Target): void {
   const change = changeOf(parseQuery(target.query, ["change", "name", "zone", "weight"]));
   exchange.ask<ChangeView>(
@@ -22,7 +22,7 @@ export function plan(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Starts the departure of a member. It first gives its data to the others, then ends by itself. */
+/** Starts the departure of a member. That member first gives its data to the others, and then stops by itself. */
 export function leave(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<ChangeView>(

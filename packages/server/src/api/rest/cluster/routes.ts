@@ -1,6 +1,6 @@
 /**
- * The cluster over HTTP: its members, its ring, its risks and repairs, and the state of one key on all replicas.
- * Changes of the membership are in member-changes.ts.
+ * The cluster over HTTP: its members, its ring, the report on data at risk, repairs, and the state of one key on all
+ * replicas. The handlers that change the membership are in member-changes.ts.
  */
 import {
   linkStatusOf,
@@ -61,8 +61,8 @@ function cluster(exchange: Exchange, { query }: Target): void {
 }
 
 /**
- * Lists the URLs to which an application can fail over. They use the scheme (http or https) by which it has reached
- * this node.
+ * Lists the URLs of the members that serve HTTP, to which an application can fail over. The URLs use the scheme (http
+ * or https) of this request's connection.
  */
 function nodes(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
@@ -71,7 +71,9 @@ function nodes(exchange: Exchange, { query }: Target): void {
   exchange.json(200, { nodes: members.map(({ name, http }) => ({ name, url: `${scheme}://${http}` })) });
 }
 
-/** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */
+/**
+ * Responds with the owners of a key if the query names a bucket and a key, and with the whole ring if it names neither.
+ */
 function ring(exchange: Exchange, target: Target): void {
   const { node } = exchange.api;
   const query = parseQuery(target.query, ["bucket", "key", "sort"]);
@@ -106,8 +108,9 @@ function risk(exchange: Exchange, { query }: Target): void {
   work(exchange, answers, ([view, stated, memory]) => {
     const short = memoryLines(memory);
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
-    // The warnings about memory and tables are added as lines only, and do not change `ok`, because rolling restarts
-    // wait for that. They are inserted before the line about conflicts, which stays the last.
+    // The warnings about memory and DynamoDB tables are only added to the report's `lines`. They do not make its `ok`
+    // false, because a rolling restart waits for `ok` before it stops the next node. They are inserted before the line
+    // about conflicts, which stays the last.
     const at = view.lines.length - (view.conflicts ? 1 : 0);
     const notes = [...short.values(), ...(tables && stated ? statedLines(tables.catalog, up, stated) : [])];
     const lines = view.lines.toSpliced(at, 0, ...notes);
@@ -131,7 +134,7 @@ function repairStatus(exchange: Exchange, { query }: Target): void {
   );
 }
 
-/** Responds when every reachable member has begun its repair, not when they have finished. */
+/** Starts anti-entropy on all reachable members. It responds when they have begun, not when they have finished. */
 function startRepair(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   exchange.ask<RepairView>(

@@ -1,4 +1,6 @@
-/** The JSON documents about the cluster: members, the ring, risk, repair, and what replicas hold. */
+/**
+ * Zod schemas of the JSON responses about the cluster: members, the ring, data at risk, repair, and what replicas hold.
+ */
 import { faultKinds, verdictLevels } from "@kvorum/core";
 import type {
   ChangeView,

@@ -1,4 +1,4 @@
-/** The JSON documents of the conflict inbox. */
+/** Builds the JSON responses of the conflict inbox, the console's page on which people see and resolve conflicts. */
 import { contentKindOf, namesAmong, stampMs, type Primitives } from "@kvorum/core";
 import type { BulkPage } from "../../../conflicts/bulk.js";
 import type { HistoryLine } from "../../../conflicts/history.js";

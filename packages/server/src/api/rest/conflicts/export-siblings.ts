@@ -1,6 +1,7 @@
 /**
- * `GET /v1/conflicts/:bucket/:key/export`: a key's siblings with their merge histories, in the form that
- * put-siblings.ts accepts, so that a copy merges as the original does (I638).
+ * `GET /v1/conflicts/:bucket/:key/export`: a key's siblings, each with its `history`, which is the vector clock and
+ * change record that a merge needs. `PUT /v1/conflicts/:bucket/:key` accepts this form, so that a copy merges as the
+ * original does (I638).
  */
 import { compareAge, mergeSettingsOf, valued } from "@kvorum/core";
 import { exportedVersions } from "../../../values/exported-versions.js";

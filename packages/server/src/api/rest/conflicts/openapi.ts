@@ -1,4 +1,4 @@
-/** The operations of the conflict inbox, as OpenAPI describes them. */
+/** The routes for listing and resolving conflicts, and for a key's replaced values, as OpenAPI describes them. */
 import { conflictOrders } from "@kvorum/core";
 import { inboxStates } from "../../../conflicts/inbox.js";
 import { json, jsonContent, problems, read, write, type OperationDescription } from "../openapi/responses.js";

@@ -1,4 +1,7 @@
-/** `PUT /v1/conflicts/:bucket/:key`: stores the versions of an export as siblings again, in one write (I605). */
+/**
+ * `PUT /v1/conflicts/:bucket/:key`: stores the exported versions of a key as siblings again, in one write, as an import
+ * does (I605).
+ */
 import { randomUUID } from "node:crypto";
 import { checkPut, limits, withHistories, type GivenVersion, type Primitives, type Siblings } from "@kvorum/core";
 import { expiring } from "../../../conflicts/decision-writes.js";
@@ -27,8 +30,9 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     );
   const key = idempotencyKeyOf(headers["idempotency-key"], api.limits);
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
-  // The limit for the body: the size of one value, of two more for merge histories, and of the largest value that any
-  // setting allows. The factor 1.5 is for base64 and JSON.
+  // The body may hold siblings as large as one value of the configured maximum size plus `valueBytesCeiling`, the
+  // highest limit that can be set for the other siblings together. Two more values' worth is for their merge metadata
+  // (`history`). The factor 1.5 is for base64 and JSON.
   const bytesMax = Math.ceil(1.5 * (3 * api.limits.valueBytesMax + limits.valueBytesCeiling));
   order(
     exchange,
@@ -39,8 +43,8 @@ export function putSiblings(exchange: Exchange, target: Target): void {
       if (keys.keepsLastWrite(name.bucket))
         throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
       const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
-        // The content type bypasses the check in `valueIn`. An export has each type as it was stored, even one that no
-        // HTTP header could carry.
+        // The given content type is not passed to `valueIn`, which would accept only printable ASCII. An export has
+        // each type as it was stored, even one that no HTTP header could carry.
         const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
         checkValueBytes(exchange, value);
         const history = text === undefined ? undefined : Buffer.from(text, "base64");
@@ -63,7 +67,7 @@ export function putSiblings(exchange: Exchange, target: Target): void {
 
 /**
  * A 32-bit hash of the write's content, by which an idempotency key that is reused for another write is detected. It is
- * never 0, because 0 would match every other write with the same idempotency key.
+ * never 0, because the node takes 0 to match any write with the same idempotency key.
  */
 function checkOf(primitives: Primitives, { versions, keepsOthers }: Siblings): number {
   const add = (hash: bigint, { value, history, ...fields }: GivenVersion): bigint =>

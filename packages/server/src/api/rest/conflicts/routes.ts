@@ -1,6 +1,6 @@
 /**
- * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
- * (docs/guide/console.md).
+ * The routes of the conflict inbox, the console's page for keys with siblings. They list and compare conflicts, resolve
+ * one or many, undo that, and postpone a conflict or assign it to a person (docs/guide/console.md).
  */
 import {
   conflictOrders,
@@ -46,8 +46,9 @@ export const conflictRoutes: readonly Route[] = [
   { method: "PUT", path: KEY, needs: "write", operation: "put", handle: putSiblings },
   { method: "POST", path: `${KEY}/resolve`, needs: ["read", "write"], operation: "resolve", handle: decide },
   { method: "POST", path: `${KEY}/undo`, needs: ["read", "write"], operation: "resolve", handle: takeBack },
-  // A note needs the permission to write the whole bucket, and not just its key. The limit on notes is shared by all
-  // buckets, so a user with a grant for a few keys must not be able to use it up.
+  // A note postpones a key's conflict, or assigns it to a person. It needs the permission to write the whole bucket,
+  // and not just that key. The limit on notes is shared by all buckets, so a user with a grant for a few keys must not
+  // be able to use it up.
   {
     method: "PUT",
     path: `${KEY}/note`,
@@ -67,12 +68,15 @@ export const conflictRoutes: readonly Route[] = [
   },
 ];
 
-/** How many keys a rule resolves in one request: by default, and at most. */
+/**
+ * How many keys one request of a bulk resolution handles: by default, and at most (`BULK_MAX`). A bulk resolution
+ * applies one rule, such as "newest", to many conflicts.
+ */
 const BULK_DEFAULT = 100;
 const BULK_MAX = 500;
 /**
- * The limit for the body of a bulk resolution. It holds `BULK_MAX` keys of the maximum length, even if JSON escapes
- * each of their bytes with six.
+ * The size limit for the body of a request that resolves many conflicts by one rule. It has room for `BULK_MAX` keys of
+ * the maximum length, even if JSON escapes each of their bytes with six.
  */
 const BULK_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -150,8 +154,8 @@ function show(exchange: Exchange, target: Target): void {
 function decide(exchange: Exchange, target: Target): void {
   const { limits } = exchange.api;
   const name = keyNamesOf(exchange.api, target);
-  // The JSON of a value may be larger than the value: base64 adds a third, and an escaped control character takes six
-  // bytes.
+  // The body has room for the value, for the encoded state that the client was shown, and for small fields. The value
+  // counts six times, because in JSON an escaped control character takes six bytes.
   const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
   order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
     const { context, how = "", document: isDocument } = asked;
@@ -178,7 +182,8 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
     throw new ProblemError("bad-parameter", 'the body has a "value", "delete": true or "merge", and only one of them');
   }
   if (value === undefined) return { delete: true };
-  // The value is encoded anew, so that text which was sent in base64 is compared with the versions as text.
+  // The value is decoded and encoded anew, which gives `utf8` for any valid text. So text that the client has sent in
+  // base64 has the same form as the key's versions, with which it is compared.
   return { ...valueDocument(Buffer.from(value, encoding)), contentType, expires };
 }
 
@@ -218,7 +223,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
   order(exchange, target, bulkOrder, BULK_BYTES_MAX, async (keys, asked, by) => {
     const { rule, bucket, age = 0, dryRun = false, limit = BULK_DEFAULT, cursor, batch } = asked;
     const ageMs = 1_000 * age;
-    // A request that names no keys also needs `list`, because its response reveals which keys exist.
+    // A request that names no keys also needs the permission `list`, because its response reveals which keys exist.
     const needs: readonly Right[] = asked.keys === undefined ? ["read", "write", "list"] : ["read", "write"];
     const allowed = (name: string | undefined): Scope =>
       scoped(exchange, needs, name === undefined ? undefined : checkedBucket(name));
@@ -251,7 +256,8 @@ function applyToMany(exchange: Exchange, target: Target): void {
 
 function takeBackMany(exchange: Exchange, target: Target): void {
   const id = decodeSegment(target.path[3] ?? "", "the id");
-  // The undo needs the permission to write all buckets, because the rule may have changed keys in any of them.
+  // This undoes a bulk resolution, which applied one rule to many conflicts. It needs the permission to write all
+  // buckets, because that rule may have changed keys in any of them.
   requireAll(exchange, "write");
   order(exchange, target, bulkUndoOrder, SMALL, (keys, { cursor }, by) =>
     undoRule(keys, id, { page: Number(cursor ?? 0), by }),
@@ -262,7 +268,10 @@ function bucketMeant({ api }: Exchange, keys: NodeKeys, scope: Scope): Promise<s
   return keys.ask((reply) => findBucketMeant(api.node, scope, keys.leftMs(), reply));
 }
 
-/** For an item of a DynamoDB table, adds the table's name and the item's key values, by which people know it. */
+/**
+ * If `about` names an item of a DynamoDB table, adds the table's name and the item's key values. People know the item
+ * by these, and not by the bucket and key under which it is stored.
+ */
 function withTable<T extends Pick<Resolution, "bucket" | "key" | "sort">>(keys: NodeKeys, about: T): T {
   const { bucket, key, sort } = about;
   return bucket === null || key === null

@@ -1,6 +1,6 @@
 /**
- * The saves of documents that the console sends to the route for resolving conflicts. Like every save, each applies
- * once, however often it is sent (I1680).
+ * Runs the saves of documents that the console sends to the route for resolving conflicts. A save writes an edited
+ * document, and is identified by the read that it is based on. So it applies once, however often it is sent (I1680).
  */
 import { createHash } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
@@ -11,8 +11,8 @@ import { ProblemError } from "../problem.js";
 
 export class Saves {
   /**
-   * The saves in progress, by the ID of their resolution. An identical request, as from a double click, gets the result
-   * of the running one.
+   * The saves of documents that are in progress, by an ID that is hashed from the key, the caller, the read that was
+   * edited, and the new value. An identical request, as from a double click, gets the result of the running one.
    */
   readonly #running = new Map<string, Promise<Resolved>>();
 

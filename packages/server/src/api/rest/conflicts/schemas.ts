@@ -1,4 +1,4 @@
-/** Zod schemas of the conflict inbox's requests and responses. */
+/** Zod schemas of the requests and responses with which the console's conflict inbox lists and resolves conflicts. */
 import { conflictReasons, contentKinds, limits, writerProblem } from "@kvorum/core";
 import { partStates } from "@kvorum/core/checks";
 import { z } from "zod";
@@ -372,7 +372,7 @@ export const bulkUndone = z.object({
   cursor,
 });
 
-/** The inbox's schemas, by their names in the OpenAPI document. */
+/** The schemas of the routes for conflicts and for replaced values, by their names in the OpenAPI document. */
 export const conflictDocuments = {
   BulkOrder: bulkOrder,
   BulkResult: bulkResult,

@@ -1,7 +1,7 @@
 /**
  * The files of the web console, which the build copies from `packages/console` into this package. They are read into
- * memory when the first is requested. Each also has a copy compressed with gzip, the only encoding that browsers accept
- * without TLS.
+ * memory when the first one is requested. Each also has a copy compressed with gzip, because browsers accept Brotli
+ * only over TLS.
  */
 import type { OutgoingHttpHeaders } from "node:http";
 import { extname } from "node:path";
@@ -9,8 +9,8 @@ import { readConsole } from "./folder.js";
 
 /**
  * The console's Content Security Policy. The browser runs only scripts that this node serves as files, and contacts
- * only this node. With trusted types it also refuses to create HTML from text, so that a value cannot become part of
- * the page, even if the page's code has a mistake.
+ * only this node. With trusted types it also refuses to create HTML from text, so that a stored value cannot become
+ * part of the page, even if the page's code has a mistake.
  */
 const POLICY = [
   "default-src 'none'",

@@ -1,13 +1,16 @@
 /**
- * The documents that the console receives as server-sent events, by event name. A page gets all of them when it opens,
- * and each again when it changes.
+ * The JSON objects that the console receives as server-sent events, by event name. An open console page gets all of
+ * them at first, and each again when it changes.
  */
 import { withKeyHidden, type NodeApi } from "@kvorum/core";
 import { countOpen, type OpenCounts } from "../../../conflicts/inbox.js";
 import { NodeKeys, type KeysOptions } from "../../../conflicts/node-keys.js";
 import type { EventSource } from "../events.js";
 
-/** How long the count of conflicts waits for a member that seems to be up but does not respond. */
+/**
+ * The timeout for counting the cluster's conflicts, and so how long a count waits for a member that seems to be up but
+ * does not respond. It also caps the part of the pause between two counts that depends on the first one's duration.
+ */
 const COUNT_MS = 4_000;
 const REST = { factor: 10, msPerKey: 0.2 };
 
@@ -21,9 +24,9 @@ export function liveDocuments(options: Omit<KeysOptions, "timeoutMs">): Readonly
 }
 
 /**
- * The event source for the number of conflicts in the cluster (I640). A count is expensive: each member looks at all
- * its keys with siblings, and merges those that have changed. So the last result is reused for a while, which grows
- * with the count's duration and with the number of conflicts.
+ * Returns the function that computes the console's live count of conflicts in the cluster (I640). A count is expensive:
+ * each member looks at all its keys with siblings, and merges those that have changed. So the last result is reused for
+ * a while, which grows with the time that the count took and with the number of conflicts.
  */
 function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
   const { clock, log } = options;
@@ -44,11 +47,14 @@ function counter(options: Omit<KeysOptions, "timeoutMs">): EventSource {
   };
 }
 
-/** The cluster without the fields that change all the time, so that a quiet cluster causes no events. */
+/**
+ * The cluster's status for the console, without the fields that change all the time, such as the failure detector's
+ * `phi`. An event is sent whenever the result changes, so a quiet cluster then causes none.
+ */
 function clusterOf(node: NodeApi, nowMs: number): object {
   const { members, tombstones, ...view } = node.cluster();
-  // The key of the oldest tombstone is always hidden, because all pages get the same events, even those whose tokens
-  // may not list keys.
+  // The key of the oldest tombstone is always hidden, because all open console pages get the same events, even those
+  // whose tokens may not list keys.
   const oldest = tombstones.oldest && withKeyHidden(tombstones.oldest, () => false);
   return {
     ...view,
@@ -61,15 +67,16 @@ function clusterOf(node: NodeApi, nowMs: number): object {
 }
 
 /**
- * Rounds the time at which a member fell silent to a second. It is computed from two clocks, so unrounded it would
- * differ slightly each time, and cause a needless event.
+ * Rounds the time of a member's last heartbeat to a second. That time is computed from the wall clock and a monotonic
+ * age, so unrounded it would differ slightly each time, and cause a needless event for the console.
  */
 function roundSecond(ms: number): number {
   return Math.round(ms / 1_000) * 1_000;
 }
 
 /**
- * The owners of each partition, as indexes into one list of members. This takes a tenth of the bytes of `GET /v1/ring`.
+ * The owners of each partition for the console, as indexes into one list of members. This takes about a tenth of the
+ * bytes of `GET /v1/ring`, which repeats the names.
  */
 function ringOf(node: NodeApi): object {
   const places = new Map<string, number>();

@@ -20,7 +20,10 @@ const usage = z.object({
 }) satisfies z.ZodType<Usage>;
 
 export const USAGE_TOPIC = "usage";
-/** What each member reports when another asks it for `USAGE_TOPIC`. */
+/**
+ * The schema of a member's report on its uptime, CPU, disk, memory and number of keys. A member that serves `GET
+ * /v1/usage` asks all members for this report, under the name `USAGE_TOPIC`.
+ */
 export const memberUsage = usage.extend({
   ...ownResources,
   keys: count.meta({ description: "Live keys that it stores as a primary replica" }),
@@ -62,5 +65,5 @@ export type Preview = z.infer<typeof preview>;
 
 export const previews = z.object({ previews: z.array(preview).meta({ description: "In the order of the keys" }) });
 
-/** These schemas, by their names in the OpenAPI document. */
+/** The schemas for the console's previews of keys and for the members' use of resources, by their names in OpenAPI. */
 export const overviewDocuments = { PreviewOrder: previewOrder, Previews: previews, Usage: clusterUsage } as const;

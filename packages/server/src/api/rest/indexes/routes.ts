@@ -1,5 +1,7 @@
 /**
- * A bucket's indexes over HTTP: lists them, and finds documents by them. The node checks a search against its index.
+ * A bucket's secondary indexes over HTTP: one route lists them, and another finds documents by one of them. These
+ * routes only parse a query. Whether the index exists, and whether the query's values fit its fields, is checked by the
+ * node.
  */
 import { keysToFind, rightsToFind, type FindQuery, type FoundPage, type IndexView } from "@kvorum/core";
 import { whenHeard } from "../caught-up.js";

@@ -1,4 +1,7 @@
-/** The JSON documents about indexes: their setting, and their list. */
+/**
+ * Zod schemas of the JSON about secondary indexes: the bucket setting that defines them, and the response that lists
+ * them.
+ */
 import { z } from "zod";
 
 const paths = z.array(z.string()).meta({

@@ -22,7 +22,10 @@ export function answerWrite(exchange: Exchange, done: PutDone, questions?: numbe
   answerValue(exchange, { value: done.value, contentType: "application/json" }, headers);
 }
 
-/** Responds to a write with `explain=true`. The trace needs a body, so the status is 200 instead of the usual 204. */
+/**
+ * Responds to a write with `explain=true`, which asks for a trace of the replicas that were contacted. The trace needs
+ * a body, so the status is 200 instead of the usual 204.
+ */
 function answerTrace(exchange: Exchange, done: PutDone, headers: OutgoingHttpHeaders): void {
   const { context, version, needed, received, fallbacks, trace } = done;
   headers["Content-Type"] = "application/json";
@@ -139,8 +142,8 @@ export function writtenHeaders(done: PutDone, questions: number | undefined): Ou
 }
 
 /**
- * The context or the version for the client's next write and, if there were any, the number of fallbacks that counted
- * towards the quorum.
+ * The response headers that reads and writes have in common: the causal context or the ETag for the client's next write
+ * and, if there were any, the number of fallbacks that counted towards the quorum.
  */
 export function causalHeaders({ context, version, fallbacks }: Got | PutDone): OutgoingHttpHeaders {
   const headers: OutgoingHttpHeaders = { "Cache-Control": "no-store" };

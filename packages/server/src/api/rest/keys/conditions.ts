@@ -34,15 +34,19 @@ export function conditionsOf({ "if-match": match, "if-none-match": noneMatch }: 
   };
 }
 
-/** Whether this is a PUT of a bucket's settings with `If-None-Match: *`, the only condition that is not about a key. */
+/**
+ * Whether this is a PUT of a bucket's settings with `If-None-Match: *`, which only creates the bucket, and fails if it
+ * exists. That is the only conditional write that is not about a key.
+ */
 export function createsBucket(operation: string | undefined, { method, headers }: IncomingMessage): boolean {
   const isCreation = headers["if-none-match"] === "*" && headers["if-match"] === undefined;
   return operation === "set-bucket" && method === "PUT" && isCreation;
 }
 
 /**
- * The status for a read that has found a value and whose conditions fail; undefined if they hold. A read that finds no
- * value gets 404 whatever its conditions are.
+ * For a read that has found a value with this `version`: 412 if `If-Match` fails, 304 if `If-None-Match` fails, and
+ * undefined if the conditions hold. It is not called for a read that finds no value, which gets 404 whatever its
+ * conditions are.
  */
 export function statusOfRead(
   { ifAbsent, ifMatch, ifNoneMatch }: Conditions,

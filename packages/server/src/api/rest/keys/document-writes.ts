@@ -1,5 +1,6 @@
 /**
- * Turns a PUT or a PATCH with `?siblings=document` into the write of a document, and builds its response (decision 84).
+ * Handles a PUT or a PATCH with `?siblings=document`, which writes the value as a document whose concurrent edits are
+ * merged. It builds the write for the node, and the response (decision 84).
  */
 import type { OutgoingHttpHeaders } from "node:http";
 import { BASE_NEEDED, readKinds } from "@kvorum/client/internal";
@@ -24,22 +25,23 @@ export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
  */
 const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-urlencoded))\s*(?:;|$)/i;
 /**
- * The document that a response shows for a key without a value, which a patch treats as `{}`. That occurs if the key
- * was deleted between a patch and its retry.
+ * The body of the response to a document's write if the key has no value afterwards. That occurs if the key was deleted
+ * between a patch and its retry. It is `{}`, which is also what a patch takes a missing document to be.
  */
 const MISSING = Buffer.from("{}");
 
 /**
- * The content type to store with a document. The body is not examined here, because the key's owner checks that it is
- * JSON.
+ * The content type to store with a document: the client's, or JSON if that is missing or only an HTTP library's
+ * default. The body is not examined here, because the key's owner checks that it is JSON.
  */
 function documentTypeOf(contentType: string | undefined): string {
   return contentType === undefined || DEFAULT_TYPES.test(contentType) ? "application/json" : contentType;
 }
 
 /**
- * The size limit for the body of a document's PUT. A save (save-body.ts) may have three values, `base`, `shown` and
- * `value`, and a little JSON around them.
+ * The size limit for the body of a document's PUT. A body with the content type of a save (save-body.ts) may hold three
+ * documents, and a little JSON around them: the new `value`, the `base` that the writer has read, and that base as it
+ * was `shown` with defaults.
  */
 export function putBytesMax({ limits }: RestContext, contentType: string | undefined): number {
   const most = documentBytesMax(limits.valueBytesMax);
@@ -49,7 +51,8 @@ export function putBytesMax({ limits }: RestContext, contentType: string | undef
 /**
  * Checks the headers of a document's put, alone or in a batch, and returns a function that builds the write from the
  * body.
- * @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed save.
+ * @throws ProblemError for headers that contradict each other. The returned function throws one for a malformed save,
+ * which is a body with both the new value and the `base` that was edited.
  */
 export function documentPut(
   api: RestContext,
@@ -86,8 +89,8 @@ export function documentPut(
 }
 
 /**
- * Rejects the content type of a save on a write that is not a document's put, which would store the whole
- * `{base, value}` object as the value.
+ * Rejects the content type of a save, whose body has a document's new `value` and the `base` that was edited. It is
+ * called for writes that are not a document's put, which would store that whole `{base, value}` object as the value.
  * @throws ProblemError
  */
 export function refuseSave(contentType: string | undefined): void {
@@ -132,9 +135,9 @@ export async function questionsAfter(api: RestContext, bucket: string, done: Put
 }
 
 /**
- * Responds to a document's successful write. Only a response that shows the merged document has the context of all
- * versions. A client that got this context without seeing the others' changes would undo them with its next write
- * (I637).
+ * Responds to a document's successful write. If the response shows the merged document, its context covers all the
+ * key's versions. Otherwise it has only the write's own context: a client that got the wider one without seeing the
+ * others' changes would undo them with its next write (I637).
  */
 async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
   const { api, request } = exchange;
@@ -144,7 +147,8 @@ async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { 
 
   const found = foundIn(api, names.bucket, done.after as Got);
   const { got, siblings } = found;
-  // There is no document to show: the resolution has deleted it, or a touch has found none.
+  // There is no document to show: the resolution of a conflict has deleted it, or a touch (a write that changes only
+  // the expiry) has found none.
   if (!asEnvelope && (document?.action === "decide" || document?.action === "touch") && siblings.length === 0)
     return answerWrite(exchange, { ...done, context: got.context }, 0);
   const merge = await mergeOf(api, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);

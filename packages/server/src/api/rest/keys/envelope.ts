@@ -1,6 +1,6 @@
 /**
- * The envelope: a JSON document with all siblings of a key, each with its value, dot, clock and origin, and with the
- * context that covers them.
+ * The envelope, a JSON response with all siblings of a key. Each has its value, dot, vector clock and origin, and the
+ * envelope has the causal context that covers them.
  */
 import { contextText as textOf } from "@kvorum/client/internal";
 import {
@@ -31,7 +31,10 @@ export interface SiblingDocument extends ValueDocument {
   readonly timestamp: number;
   /** When the value expires, in milliseconds since the epoch; undefined if it does not expire. */
   readonly expires?: number | undefined;
-  /** The version vector of this version. It includes the version's own dot and everything that the writer had seen. */
+  /**
+   * The version vector of this version. It includes the version's own dot and everything that the writer had seen. A
+   * vector with too many actors to list is shown as the dot alone.
+   */
   readonly clock: Readonly<Record<string, number>>;
   readonly origin: Omit<Origin, "writer" | "site"> & {
     readonly writer?: string | undefined;
@@ -45,28 +48,32 @@ export interface EnvelopeDocument {
   /** The item's sort key, in an ordered bucket. */
   readonly sort?: string | undefined;
   /**
-   * The causal context for the next write. Null in a strongly consistent bucket, and if a local read finds no trace of
-   * the key.
+   * The causal context for the next write. Null in a strongly consistent bucket, and if a read of only this node's copy
+   * (`local=true`) finds neither a value nor a tombstone.
    */
   readonly context: string | null;
   /** In a strongly consistent bucket, the value's version: the ETag without its quotes. */
   readonly version?: string | undefined;
   readonly siblings: readonly SiblingDocument[];
   readonly quorum: { readonly needed: number; readonly received: number; readonly fallbacks: number };
-  /** The request's trace through the cluster, if the client sent `explain=true`. */
+  /** If the client sent `explain=true`: which replicas were asked, and when and how each responded. */
   readonly trace?: Trace | undefined;
 }
 
 /**
- * The siblings that have a value, the oldest first, as in the console: so their numbers are the same on every node and
- * in every response, and a new one gets the last number. The coordinator has already removed expired ones.
+ * The siblings of a read that have a value, the oldest first. Responses and the console refer to siblings by their
+ * position, and this order makes the positions the same on every node. The coordinator has already removed expired
+ * ones.
  */
 export function siblingsOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   const siblings = body.length === 0 ? [] : valued(decodeState(new Reader(primitives.text, body)));
   return siblings.length < 2 ? siblings : withWriters(siblings, merging).toSorted(compareAge);
 }
 
-/** The deletes in a read's state that are concurrent with its values. */
+/**
+ * The deletes in a read's state that conflict with its values: those that a value's writer had not seen, although it
+ * had read a write that they remove.
+ */
 export function deletesOf(primitives: Primitives, { body, merging }: Got): readonly Sibling[] {
   if (body.length === 0) return [];
   return withWriters(racedAmong(versionsOf(decodeState(new Reader(primitives.text, body)))), merging);
@@ -105,9 +112,11 @@ export function contextText(context: Uint8Array): string | undefined {
   return context.length === 0 ? undefined : textOf(context);
 }
 
-/** Whether an `Accept` header contains the envelope's type. */
+/**
+ * Whether an `Accept` header asks for the envelope, the JSON response with all of a key's siblings and their metadata.
+ */
 export function wantsEnvelope(accept: string | undefined): boolean {
-  // A fast check first: most requests have no such header, or `*/*`.
+  // A fast check first: most requests have no `Accept` header, or one with `*/*`.
   if (accept === undefined || !/kvorum/i.test(accept)) return false;
   return accept.split(",").some((range) => {
     const [type, ...parameters] = range.split(";").map((part) => part.trim().toLowerCase());

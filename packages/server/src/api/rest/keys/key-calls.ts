@@ -1,4 +1,7 @@
-/** Prepares a read or a write of one key, from a request of its own or from a batch. */
+/**
+ * Builds the node's command for a read or a write of one key, which comes from an HTTP request of its own or from a
+ * batch.
+ */
 import { randomUUID } from "node:crypto";
 import { CONTEXT_USED, readKinds } from "@kvorum/client/internal";
 import { asPurging, isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
@@ -25,7 +28,9 @@ export type Written = Pick<
   "value" | "contentType" | "changes" | "patch" | "document" | "ttlSeconds" | "expiresAtMs" | "keepsValue"
 >;
 
-/** A prepared request. Calling it passes the request to the node. */
+/**
+ * A read or write that is ready to run. Calling the function passes it to the node, which gives its outcome to `reply`.
+ */
 export type NodeCall<T> = (reply: Reply<T>) => void;
 
 export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): NodeCall<Got> {
@@ -42,9 +47,10 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
   });
   return (reply) =>
     node.get(asked, { kind: "get", id, r, sloppy, local, lostForMs, hops: 0, explain }, (outcome) => {
-      // A read that finds nothing still gets a context, one that covers no version. Without it, the client's next write
-      // would overwrite a document that another client has created since (I1130). A local read gets none: it is for
-      // operators, who learn from the missing context that this node has no trace of the key.
+      // A read that finds nothing in an eventually consistent bucket still gets a context, one that covers no version.
+      // Without it, the client's next write would overwrite a document that another client has created since (I1130). A
+      // read of only this node's copy (`local`) gets none: it is for operators, who learn from the missing context that
+      // this node has no trace of the key.
       const lacksContext = outcome.ok && outcome.value.context.length === 0 && !local && !isRegister(id);
       const read = lacksContext ? ok({ ...outcome.value, context: node.contextOfNothing(id) }) : outcome;
       reply(read.ok && quorum.siblings === "document" ? ok(namedRead(exchange.api, read.value)) : read);
@@ -62,12 +68,14 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
-  // A strongly consistent key has no history to purge. Any other purge gets an idempotency key if the client sent none,
-  // because the flag that marks a delete as a purge is stored with that key.
+  // A purge is a delete that also erases the key's history, the replaced values that nodes keep for a while. A strongly
+  // consistent key has none. Any other purge gets an idempotency key if the client sent none, because the flag that
+  // marks a delete as a purge is stored with that idempotency key.
   const purge = isRegister(id) ? undefined : quorum.purge;
   const { idempotencyKey = purge && randomUUID(), writer } = headers;
-  // For an update with `document.attempt`, the key's owner finds out itself whether there was an earlier attempt
-  // (update-attempts.ts). So the write is passed on as a first attempt.
+  // `document.attempt` is set for a document's update (`rebase=true`) if the key's owner must find out by itself
+  // whether there was an earlier attempt (update-attempts.ts). The write is then passed on as a first attempt, whatever
+  // number the client has sent.
   const attempt = what.document?.attempt === undefined ? headers.attempt : 1;
   const isSave = what.document?.action === "put";
   const readName = isSave || what.document?.action === "update" ? headers.readName : undefined;
@@ -98,8 +106,9 @@ export function writing(
     operation: undefined,
   };
   const limited = withResultLimit(exchange.caller, write);
-  // Without an idempotency key, the name of the read identifies the write. A save then always counts as a possible
-  // retry, whatever `Kvorum-Attempt` says: its sender cannot know that no other save was made from that read.
+  // Without an idempotency key, a document's put or update is identified by `readName`, the random prefix of the
+  // context that its read has returned. A put (`isSave`) then always counts as a possible retry, whatever
+  // `Kvorum-Attempt` says: its sender cannot know that no other put was made from that read.
   const named =
     idempotencyKey !== undefined
       ? node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt)
@@ -120,16 +129,18 @@ export function writing(
       if (outcome.ok)
         return reply(quorum.siblings === "document" ? ok(namedWrite(exchange.api, write, outcome.value)) : outcome);
       const { failure } = outcome;
-      // A failed precondition is 412 in every kind of bucket (RFC 9110 §13.1.1).
+      // With `If-Match: *`, the node may report a key without a value as `not-found`. That is a failed precondition,
+      // which gets 412 in every kind of bucket (RFC 9110 §13.1.1).
       const isMissing = ifMatch === "any" && failure.code === "not-found";
       reply(isMissing ? { ok: false, failure: { ...failure, code: "condition-failed" } } : outcome);
     });
 }
 
 /**
- * Translates the error of a document's write that had no idempotency key, and so was identified by the name of its
- * read. `idempotency-mismatch` then means that a different write has used that read. A save gets `context-used`, and an
- * update gets `condition-failed`, so that its caller reads again.
+ * Translates the error of a document's write that had no idempotency key. Such a write is identified by a random prefix
+ * in the context that its read has returned, so `idempotency-mismatch` means that a different write was already made
+ * from that read. An update (`rebase=true`) then gets `condition-failed`, so that its caller reads again, and any other
+ * write gets `context-used`.
  */
 export function problemOfWrite({ headers, quorum }: Write, failure: Problem): Problem {
   if (failure.code !== "idempotency-mismatch" || headers.idempotencyKey !== undefined) return failure;

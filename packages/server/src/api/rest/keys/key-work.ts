@@ -1,6 +1,6 @@
 /**
- * Helpers for routes that take several steps on keys: they read the JSON body, run the work, and respond with its
- * result or its error.
+ * Helpers for routes whose work takes several reads and writes, such as resolving a conflict: they read the JSON body,
+ * run the work, and respond with its result or its error.
  */
 import { ok } from "@kvorum/core";
 import type { z } from "zod";
@@ -16,7 +16,10 @@ import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
 import { writerOf } from "./write-headers.js";
 
-/** The size limit, in bytes, for a JSON body that contains no value. */
+/**
+ * The size limit, in bytes, for a JSON body that contains no stored value, such as a request to undo. The limits of
+ * some larger bodies are computed from it.
+ */
 export const SMALL = 64 * 1024;
 
 /** Reads a JSON body and checks it against `schema`, passes it to `run`, and responds with the result. */
@@ -46,8 +49,8 @@ export function keysOf({ api }: Exchange, timeoutMs: number): NodeKeys {
 }
 
 /**
- * Responds with the JSON document for a promise's result. If the promise rejects, the response is the matching problem
- * document.
+ * Responds with the JSON document for a promise's result. If the promise rejects, the response is the matching HTTP
+ * error.
  */
 export function work<T>(exchange: Exchange, result: Promise<T>, documentOf: (value: T) => object): void {
   exchange.ask<T>(

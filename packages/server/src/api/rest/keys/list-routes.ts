@@ -1,6 +1,6 @@
 /**
- * The keys of a bucket over the whole cluster, its entries, and ranges of a key's items, a page at a time; and previews
- * of values.
+ * The routes that list, a page at a time: a bucket's keys over the whole cluster, those keys with their values
+ * (entries), and a range of one key's items in an ordered bucket. Another route returns previews of values.
  */
 import {
   boundCursor,
@@ -123,7 +123,10 @@ function range(exchange: Exchange, target: Target): void {
   );
 }
 
-/** Previews several keys. This read is a POST, because the names of many keys do not fit into a URL. */
+/**
+ * Responds with the beginning and the size of each of several values. This read is a POST, because the names of many
+ * keys do not fit into a URL.
+ */
 function previews(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   order(exchange, target, previewOrder, 4 * SMALL, (reader, asked) => {

@@ -31,34 +31,41 @@ import type { EnvelopeDocument } from "./envelope.js";
 export interface MergeOrder {
   /** The versions that have a value, in the order of the response's siblings. */
   readonly versions: readonly Sibling[];
-  /** The deletes that are concurrent with those versions. Only `siblings=document` reports them as conflicts. */
+  /** The deletes that are concurrent with `versions`. Only `siblings=document` reports them as conflicts. */
   readonly deletes?: readonly Sibling[];
   readonly rules: MergeRules;
   readonly form: MergedForm;
   /**
-   * What the response shows. `value`: the merged bytes, or the envelope if the merge has no complete value. `envelope`:
-   * always the envelope. `item`: only the fields `merged` and `paths`.
+   * What the response shows, and so what the merge must produce. `envelope`: the JSON response with all siblings and a
+   * description of their merge. `value`: only the merged bytes, or the envelope if the merge has no complete value.
+   * `item`: as one item of a list or batch, the merged value and its conflicting paths, without the ancestor.
    */
   readonly shows: "value" | "envelope" | "item";
   /**
-   * Set for an item of an eventually consistent DynamoDB table: all its versions, including deletes, from which the
-   * item that SDKs see is computed.
+   * Set for an item of an eventually consistent DynamoDB table: all its versions, including deletes. The item that the
+   * DynamoDB API would return is computed from them.
    */
   readonly ofTable?: readonly Sibling[] | undefined;
 }
 
 export interface MergedRead {
-  /** The HTTP status. 300 means that conflicts leave no complete value, and 404 that a table's item is deleted. */
+  /**
+   * The HTTP status. 300 means that the versions conflict or cannot be merged, so that there is no single value to
+   * return. 404 means that a DynamoDB table's item is deleted.
+   */
   readonly status: 200 | 300 | 404;
   readonly questions: number;
   /** If the versions could not be merged at all, the reason. */
   readonly unmerged: string | undefined;
-  /** The merged value, if the response shows just that and the merge is complete. */
+  /**
+   * The merged value, if the request wants only the value and `status` is 200. Otherwise `fields` describes the merge.
+   */
   readonly bytes: Uint8Array | undefined;
   readonly contentType: string;
   /**
-   * If the response is an envelope or an item, these fields of it as JSON: `merged`, `paths`, `ancestor`, and then each
-   * sibling's `changed`.
+   * The description of the merge for a JSON response, already serialized, in this order: `merged` (the value), `paths`
+   * (the conflicts) and, if they are shown, the common `ancestor` and each sibling's `changed` paths. Empty if the
+   * response has only the merged bytes.
    */
   readonly fields: readonly (Uint8Array | undefined)[];
 }
@@ -94,13 +101,13 @@ interface Shown extends Pick<MergedRead, "status" | "bytes" | "contentType"> {
   readonly value: Json;
   readonly open: readonly OpenPath[];
   readonly unmerged?: string | undefined;
-  /** Computes the common ancestor, followed by the list of changed paths for each version. */
+  /** Computes the versions' common ancestor, followed for each version by the list of paths that it has changed. */
   readonly history?: () => readonly (Json | undefined)[];
 }
 
 /**
  * Merges the versions as a document, which shows the newest value of each conflict. Undefined if the request is for
- * neither a document nor a table's item, or if no version is JSON.
+ * neither a document nor a DynamoDB table's item, or if no version is JSON.
  */
 function asDocument(
   { versions, deletes = [], rules, form, ofTable }: MergeOrder,
@@ -139,14 +146,17 @@ export interface MergedFields {
 }
 
 /**
- * The fields `merged`, `paths` and `unmerged` of a response. The merge must have produced its `fields`, and not only
- * its `bytes`.
+ * The fields that a merge adds to a JSON response: the `merged` value, the conflicting `paths`, and the reason if the
+ * versions are `unmerged`. The merge must have produced its `fields`, and not only its `bytes`.
  */
 export function mergedFields({ fields: [merged, paths], unmerged }: MergedRead): MergedFields {
   return { merged: new RawJson(merged as Uint8Array), paths: new RawJson(paths as Uint8Array), unmerged };
 }
 
-/** Adds a merge's fields to an envelope. The merge must be that of the envelope's siblings, in their order. */
+/**
+ * Adds the description of a merge to an envelope, the JSON response with all siblings of a key. The merge must be that
+ * of the envelope's siblings, in their order.
+ */
 export function mergedEnvelope(envelope: EnvelopeDocument, merge: MergedRead): object {
   const [ancestor, ...changed] = merge.fields.slice(2).map((json) => json && new RawJson(json));
   const siblings = envelope.siblings.map((sibling, at) => ({ ...sibling, changed: changed[at] }));

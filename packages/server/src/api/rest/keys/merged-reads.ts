@@ -1,4 +1,6 @@
-/** Merges what a request has read: one key, or each item of a page, a batch or a watch (I636). */
+/**
+ * Merges the siblings that a request has read: those of one key, or of each item of a page, a batch or a watch (I636).
+ */
 import { limits, stampMs, versionsOf, type Got, type Sibling } from "@kvorum/core";
 import { stateIn } from "../../../dynamodb/model/items/merging.js";
 import { RawJson } from "../../../values/json-pieces.js";
@@ -16,8 +18,8 @@ export interface Found {
 }
 
 /**
- * Starts the merge of a read's siblings. Undefined if there is nothing to merge. The promise may reject with a
- * `NodeFailure`.
+ * Starts the merge of a read's siblings. Undefined if there is nothing to merge: the key has no value, or it has a
+ * single version and the response `shows` only the value. The promise may reject with a `NodeFailure`.
  */
 export function mergeOf(
   { node, primitives, tables }: RestContext,
@@ -44,13 +46,13 @@ const raw = (value: unknown): RawJson => new RawJson(Buffer.from(JSON.stringify(
 const NO_VALUE: MergedItem = { fields: { merged: raw(null), paths: raw([]) }, status: 404 };
 
 /**
- * Merges the items of one response. An item that cannot be merged gets the reason in its field `unmerged`, and does not
- * fail the others.
+ * Merges the siblings of each item in one response, such as a page or a batch. An item that cannot be merged gets the
+ * reason in its field `unmerged`, and does not fail the others. Only an overloaded node makes a merge reject.
  */
 export class ItemMerges {
   /**
-   * How many more bytes of `paths` the response may have. They need a limit of their own: each path repeats the names
-   * above it, so the size of the values does not bound them.
+   * How many more bytes the response may spend on `paths`, the items' lists of conflicts. They need a limit of their
+   * own: each path repeats the names of the fields above it, so the size of the values does not bound them.
    */
   #room = limits.mergeViewBytesMax;
   #last: Promise<unknown> = Promise.resolve();
@@ -61,8 +63,8 @@ export class ItemMerges {
   ) {}
 
   /**
-   * Merges one item. The items are merged one after the other, so that a single response cannot fill the worker
-   * process's queue.
+   * Merges the siblings of one item. The items of a response are merged one after the other, so that a single response
+   * cannot fill the queue of the worker process that runs large merges.
    * @throws NodeFailure if the node is too busy
    */
   of(bucket: string, got: Got): Promise<MergedItem> {
@@ -87,7 +89,10 @@ export class ItemMerges {
   }
 }
 
-/** The result for an item that is not merged. As for binary values, it reports one conflict about the whole value. */
+/**
+ * The result for an item that is not merged, with `unmerged` as the reason. If it has several siblings, they are
+ * reported as one conflict about the whole value, as for binary values.
+ */
 function leftOpen({ siblings }: Found, unmerged: string): MergedItem {
   const candidates = siblings.map(({ origin: { site, writer }, stamp }, at) => ({
     siblings: [at],

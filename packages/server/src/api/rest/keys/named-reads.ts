@@ -1,7 +1,7 @@
 /**
- * Puts a random *read name* before each context of a document that the API returns, and removes it when the context
- * comes back. The name identifies the save that is made from that read, so that a resend applies only once (decision
- * 109).
+ * Puts a random *read name* before each causal context of a document that the API returns, and removes it when the
+ * context comes back. The name serves as the idempotency key of the write that is based on that read, so that a resend
+ * applies only once (decision 109).
  */
 import {
   contextText,
@@ -17,14 +17,18 @@ import type { RestContext } from "../exchange.js";
 const NAME_BYTES = (READ_NAME_CHARS * 3) / 4;
 
 /**
- * The name for a new read. It is empty while some member may run release 0.6, because the save could go to that member,
- * which would reject a context with a name.
+ * A new read name: a random prefix for a document's context, which identifies the write that is based on this read. It
+ * is empty while some member may run release 0.6, because that write could go to such a member, which would reject a
+ * context with a prefix.
  */
 export function nameOfRead({ node }: RestContext, kind: ReadKind): string {
   return node.hasRelease06() ? "" : newReadName(kind);
 }
 
-/** Prefixes a context with a new read name. An empty context, as in a strongly consistent bucket, stays empty. */
+/**
+ * Prefixes the causal context `token` with a new read name, a random ID by which a resent write from that read is
+ * recognized. An empty context, as in a strongly consistent bucket, stays empty.
+ */
 export function namedContext(api: RestContext, token: Uint8Array, kind: ReadKind): Uint8Array {
   return token.length === 0 ? token : Buffer.concat([Buffer.from(nameOfRead(api, kind), "base64url"), token]);
 }
@@ -39,8 +43,8 @@ export function namedRead(api: RestContext, got: Got): Got {
 }
 
 /**
- * Splits a context that a client has sent into the name of its read, if it has one, and the causal context itself
- * (`token`).
+ * Splits a context that a client has sent into the causal context itself (`token`) and, if it has one, the random
+ * prefix that identifies the read which returned it (`readName`).
  */
 export function splitContext(context: Uint8Array): {
   readonly readName: string | undefined;

@@ -43,8 +43,8 @@ const asEnvelope = {
 };
 const envelope = jsonContent("Envelope", ENVELOPE_TYPE);
 /**
- * The content of a response that is either the envelope or the schema `name`. Client generators parse a response as its
- * first media type, so that type lists both schemas.
+ * The content of a response that either is the envelope (the JSON with all siblings of a key) or has the schema `name`.
+ * Client generators parse a response as its first media type, so that type lists both schemas.
  */
 const orEnvelope = (name: "ExplainedWrite" | "Problem", type = "application/json") => ({
   [type]: { schema: { anyOf: [referenceTo("Envelope"), referenceTo(name)] } },

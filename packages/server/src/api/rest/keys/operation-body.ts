@@ -1,4 +1,7 @@
-/** What the operations of a transaction and of a batch have in common: values as JSON, and conditions of their own. */
+/**
+ * Parses what the operations of a transaction and of a batch have in common: they come as a list in a JSON body, and
+ * each has its value and its conditions in fields of its own.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Steps } from "@kvorum/core";
 import { z } from "zod";
@@ -26,8 +29,8 @@ export function* operationsIn(body: Uint8Array): Steps<readonly unknown[]> {
 }
 
 /**
- * Rejects the headers for a condition, a context or an expiry. Each operation has its own fields for these, so the
- * headers would be silently ignored.
+ * Rejects the headers for a condition, a context or an expiry on a batch or a transaction. Each operation has its own
+ * fields for these, so the headers would be silently ignored.
  * @throws ProblemError
  */
 export function refuseHeadersOfOneKey(headers: IncomingHttpHeaders): void {
@@ -54,8 +57,8 @@ export function valueIn(fields: ValueFields): { value: Uint8Array | undefined; c
 }
 
 /**
- * Node.js silently skips or replaces what it cannot convert. So the text is valid only if encoding the bytes again
- * gives the same text.
+ * Converts a value's text to bytes. Node.js silently skips or replaces what it cannot convert. So the text is valid
+ * only if encoding the bytes again gives the same text.
  */
 function bytesOf(text: string, encoding: "utf8" | "base64" = "utf8"): Uint8Array {
   const bytes = Buffer.from(text, encoding);

@@ -23,8 +23,9 @@ import { RawJson, type Pieces } from "../../../values/json-pieces.js";
 import { valueDocument } from "../../../values/value-document.js";
 
 /**
- * Yields the page's JSON in pieces. Under the name `entries`, each item has its key; the `items` of a range have only
- * sort keys. `merged` and `cursors` hold further fields, by the item's index.
+ * Yields the JSON of a page of items in pieces. `name` is the field that lists them: `entries` of a bucket or an index
+ * each have their key, while the `items` of one key's range have only sort keys. `merged` and `cursors` hold each
+ * item's merge and the cursor that continues after it, by the item's index.
  */
 export function* pageJson(
   primitives: Primitives,
@@ -50,8 +51,9 @@ export function* pageJson(
 }
 
 /**
- * For each item of a table that has several versions, the field `merged` with the item that SDKs see. A client could
- * not compute it from the siblings, which lack the deletes and the change records.
+ * For each item of a DynamoDB table that has several versions, the field `merged` with the item that the DynamoDB API
+ * would return. A client could not compute that from the listed siblings, which lack the deletes and the change
+ * records.
  */
 export async function tableFields(primitives: Primitives, { items }: ItemPage): Promise<Partial<MergedFields>[]> {
   const fields: Partial<MergedFields>[] = [];

@@ -1,4 +1,7 @@
-/** What the routes share that return a page of items with their values: entries, ranges and finds. */
+/**
+ * Shared code of the routes that return a page of items with their values: a bucket's entries, ranges, and index
+ * queries.
+ */
 import type { ItemPage, PageItem, Reply, RequestOptions } from "@kvorum/core";
 import type { Exchange, RestContext } from "../exchange.js";
 import { flag, wholeNumber, type MergedForm } from "../parameters.js";
@@ -40,8 +43,9 @@ export function answerPage(
 }
 
 /**
- * Responds with the number of a list's results after `cursor`. If half of the time is over before the end of the list,
- * the response has the count so far, and the cursor from which to count on.
+ * Responds to `count=true` with the number of a list's results after the parameter `cursor`, by reading its pages with
+ * `ask`. If `limit` is reached or half of the timeout is over before the end of the list, the response has the count so
+ * far, and the cursor from which to count on.
  */
 export function answerCount(
   exchange: Exchange,

@@ -19,7 +19,10 @@ import { type NodeKeys } from "../../../conflicts/node-keys.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Preview } from "../console/overview-schemas.js";
 
-/** A key that cannot be read gets the error in its own preview, and does not fail the others. */
+/**
+ * Reads each key, and returns the beginning and the size of its value. A key that cannot be read gets the error in its
+ * own preview, and does not fail the others.
+ */
 export function previewsOf(keys: NodeKeys, names: readonly KeyNames[]): Promise<Preview[]> {
   return eachOf(names, async (name) => {
     const { bucket, ...named } = name;

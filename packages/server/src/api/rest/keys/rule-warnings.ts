@@ -1,6 +1,6 @@
 /**
- * Warns an HTTP client of merge rules that do not apply to the value that it has written, and logs each such warning
- * once (I1482).
+ * Warns an HTTP client if a merge rule of the bucket does not fit the value that it has written. The warning goes into
+ * the response's header `Kvorum-Warning`, and into the log if it is new (I1482).
  */
 import type { PutCommand, PutDone } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
@@ -9,12 +9,15 @@ import { siblingsOf } from "./envelope.js";
 type Written = Pick<PutCommand, "value" | "contentType" | "patch" | "document">;
 
 /**
- * The limits for the number and the length of `Kvorum-Warning` headers. Proxies reject responses whose headers take
- * more than a few kilobytes.
+ * The limits for the number and the length of a response's `Kvorum-Warning` headers, which name merge rules that do not
+ * fit the written value. Proxies reject responses whose headers take more than a few kilobytes.
  */
 const HEADERS_MAX = 3;
 const HEADER_CHARS_MAX = 600;
-/** Larger values are not checked against the rules, because parsing them here would hold up other requests. */
+/**
+ * A written value above this size is not checked for merge rules that do not fit it, because parsing it on the main
+ * thread would hold up other requests.
+ */
 const VALUE_BYTES_MAX = 1024 * 1024;
 
 export function warnOfRules({ api, response }: Exchange, bucket: string, what: Written, done: PutDone): void {

@@ -13,8 +13,8 @@ export interface Save {
   readonly base: Uint8Array;
   readonly value: Uint8Array;
   /**
-   * Set if the body has `shown`, which is the base with the writer's defaults and migrations applied. It is the JSON
-   * list `[base, shown]`, as `DocumentWrite.start` takes it.
+   * Set if the body has the member `shown`, which is `base` with the writer's defaults and migrations applied. It is
+   * the JSON list `[base, shown]`, from which the key's owner learns that those differences are not the writer's edits.
    */
   readonly start: Uint8Array | undefined;
 }
@@ -29,9 +29,9 @@ export function isSaveType(contentType: string | undefined): boolean {
 }
 
 /**
- * Slices the JSON members out of the body without parsing them, so that they keep their digits and their formatting.
- * The key's owner parses them.
- * @throws ProblemError
+ * Splits the body of a save into the document's new `value`, the `base` that was edited, and the optional `shown`. They
+ * are sliced out as bytes, so that numbers keep their digits and the JSON its formatting. The key's owner parses them.
+ * @throws ProblemError if the body is not an object with these members
  */
 export function saveIn(body: Uint8Array): Save {
   // Latin-1 gives one character for each byte, so an index into the text is also an index into the body.

@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about one key: the envelope, patches, and the trace of a request. */
+/** Zod schemas of the JSON about one key: the envelope with all its siblings, patches, and the trace of a request. */
 import { limits, tracedAnswers, tracedQuestions, type Trace } from "@kvorum/core";
 import { z } from "zod";
 import type { EnvelopeDocument, ItemDocument } from "./envelope.js";

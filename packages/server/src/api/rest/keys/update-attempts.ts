@@ -1,12 +1,16 @@
 /**
- * Decides whether the owner of a key must find out itself if an update (`rebase=true`) was attempted before (decision
- * 106).
+ * An update is a document's PUT with `rebase=true`, which is refused if the document has changed since its read. A
+ * retry is merged instead if an earlier attempt may have taken effect. This module decides whether the client's attempt
+ * number answers that question, or the key's owner must find out by itself (decision 106).
  */
 import type { DocumentWrite } from "@kvorum/core";
 
 const KEYS_KEPT = 4_096;
 
-/** The headers that identify a write and its attempt (write-headers.ts). */
+/**
+ * What a write's headers say about its identity: its idempotency key, the random prefix of its context that identifies
+ * the read it is based on (`readName`), and the number of the attempt.
+ */
 interface Naming {
   readonly idempotencyKey: string | undefined;
   readonly readName: string | undefined;
@@ -14,16 +18,20 @@ interface Naming {
 }
 
 export class UpdateAttempts {
-  /** The idempotency keys of the latest updates that came with `Kvorum-Attempt: 1`, oldest first. */
+  /**
+   * The idempotency keys of the latest updates that this node has received as first attempts (`Kvorum-Attempt: 1`),
+   * oldest first.
+   */
   readonly #begun = new Set<string>();
 
   /**
-   * Classifies an update's attempt. With `first` and `unknown`, the key's owner finds out itself whether an earlier
-   * attempt has begun. Undefined means that the caller's own attempt number is believed, so that an earlier attempt may
-   * have taken effect.
+   * Says what is known about earlier attempts of an update (a document's PUT with `rebase=true`). `first`: the client
+   * says that there was none, or the write has nothing by which a retry could be recognized. `unknown`: there may have
+   * been one. In both cases the key's owner finds out by itself whether one has begun. Undefined: the client's attempt
+   * number is above 1 and is believed, so an earlier attempt may have taken effect.
    *
-   * Callers also raise that number after an error that had no effect. So if this node has seen the first attempt, it
-   * returns `unknown`, and leaves the question to the owner.
+   * Clients also raise that number after an error that had no effect. So if this node has seen the first attempt, it
+   * returns `unknown` for the later ones, and leaves the question to the owner.
    */
   of({ idempotencyKey, readName, attempt }: Naming): DocumentWrite["attempt"] {
     if (idempotencyKey === undefined) return readName === undefined ? "first" : "unknown";

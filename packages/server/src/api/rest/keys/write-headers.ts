@@ -13,17 +13,23 @@ import { splitContext } from "./named-reads.js";
 
 export interface WriteHeaders {
   /**
-   * The context that the client has received with a read. Empty if it did not read before. `CURRENT_CONTEXT`: the write
-   * replaces what a quorum read returns now. "nothing": the header was empty, which says that the read has found
-   * nothing.
+   * The causal context from the header `Kvorum-Context`, which the client has received with a read. It is empty if the
+   * header is missing, and `CURRENT_CONTEXT` for `current`, with which the write replaces what a quorum read returns
+   * now. It is "nothing" if the header was empty, which says that the client's read has found nothing.
    */
   readonly context: Uint8Array | "nothing";
-  /** The read name that was part of the header (named-reads.ts). It identifies the save of a document. */
+  /**
+   * The random prefix of `Kvorum-Context` that identifies the read of a document (named-reads.ts), if there was one.
+   * Without an idempotency key, a resend of the document's PUT is recognized by it.
+   */
   readonly readName: string | undefined;
   readonly idempotencyKey: string | undefined;
   /** The attempt's number from `Kvorum-Attempt`, where 1 is the first; undefined if the client does not say. */
   readonly attempt: number | undefined;
-  /** The writer's name; undefined if the client does not say. */
+  /**
+   * The name of the person or application that writes, to store with the version: the user of a grant, or else the
+   * header `Kvorum-Writer`. Undefined if there is neither.
+   */
   readonly writer: string | undefined;
 }
 
@@ -31,8 +37,8 @@ const NO_CONTEXT = new Uint8Array(0);
 const PRINTABLE = /^[\x20-\x7e]+$/;
 
 /**
- * Standard headers that Kvorum does not support. They are refused, because a client that sends them relies on their
- * effect.
+ * Standard headers that Kvorum does not support on writes, each with the advice for the error. They are refused and not
+ * ignored, because a client that sends them relies on their effect.
  */
 const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
   ["content-range", "a value is written whole"],
@@ -57,8 +63,8 @@ export function writeHeadersOf(exchange: Exchange): WriteHeaders {
 }
 
 /**
- * The content type that is stored with the value and returned by reads. Undefined, so that the type is guessed from the
- * value, if it is the default that curl sends with `-d`.
+ * The content type that is stored with the value and returned by reads; `application/octet-stream` if the request has
+ * none. Undefined if it is the default that curl sends with `-d`, so that the type is then guessed from the value.
  */
 export function contentTypeOf(headers: IncomingHttpHeaders, limits: HttpLimits): string | undefined {
   const type = headers["content-type"];
@@ -79,15 +85,17 @@ export function mediaTypeOf(headers: IncomingHttpHeaders): string {
 }
 
 /**
- * Rejects a context on a PATCH. A patch always applies to the current value, but its client might expect the context to
- * act as a condition.
+ * Rejects any `Kvorum-Context` but `current` on a PATCH. A patch always applies to the current value, but its client
+ * might expect the context to act as a condition.
  */
 export function refuseContext(headers: IncomingHttpHeaders): void {
   if (headers["kvorum-context"] === undefined || headers["kvorum-context"] === "current") return;
   throw new ProblemError("bad-parameter", "a PATCH changes the current value, and takes no Kvorum-Context");
 }
 
-/** When the value expires; empty if the bucket's setting applies. */
+/**
+ * Parses `Kvorum-TTL` or `Kvorum-Expires`, which say when the value expires. The result is empty if neither was sent.
+ */
 export function expiryOf(headers: IncomingHttpHeaders): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
   const { "kvorum-ttl": text, "kvorum-expires": expires } = headers;
   if (expires !== undefined) {
@@ -110,8 +118,9 @@ function expiresOf(text: string | readonly string[]): number {
 }
 
 /**
- * Parses `Kvorum-Changes`. `unknown` stores the value without a change record. Without the header the result is
- * undefined, and the node records what the value changes.
+ * Parses the header `Kvorum-Changes`. With `unknown`, the value is stored without a change record, so merges do not
+ * know which paths it has changed. Without the header the result is undefined, and the node computes that record as
+ * usual.
  */
 export function changesOf({ "kvorum-changes": text }: IncomingHttpHeaders): PutCommand["changes"] {
   if (text === undefined) return undefined;
@@ -126,7 +135,7 @@ export function refuseExpiry(headers: IncomingHttpHeaders): void {
   throw new ProblemError("bad-parameter", `${name} is for PUT: what a DELETE removes is gone at once`);
 }
 
-/** Whether a stored content type can be sent in a header. Clients that do not use HTTP can store others. */
+/** Whether a content type can be sent in an HTTP header. Clients that do not use HTTP can store types that cannot. */
 export function isContentType(type: string): boolean {
   return PRINTABLE.test(type);
 }
@@ -140,7 +149,8 @@ export function contextOf(
   if (typeof text === "string" && text.length <= limits.contextCharsMax + READ_NAME_CHARS) {
     const bytes = Buffer.from(text, "base64url");
     const { readName, token } = splitContext(bytes);
-    // Node ignores invalid characters. So the text is valid only if encoding the bytes again gives the same text.
+    // Node.js ignores invalid characters in base64. So the text is valid only if encoding the bytes again gives the
+    // same text.
     if (bytes.toString("base64url") === text) return { context: token.length === 0 ? "nothing" : token, readName };
   }
   const detail = 'the context is neither one that Kvorum has returned nor "current", which replaces the current value';
@@ -155,8 +165,8 @@ export function idempotencyKeyOf(key: string | readonly string[] | undefined, li
 }
 
 /**
- * The writer's name to store with a version. With a grant it is the grant's user (I1283). Otherwise it comes from
- * `Kvorum-Writer`, in UTF-8 or percent-encoded; browsers can only send the latter.
+ * The writer's name to store with a version. With a grant it is the grant's user (I1283). Otherwise it comes from the
+ * header `Kvorum-Writer`, in UTF-8 or percent-encoded, since browsers cannot send raw UTF-8 in a header.
  */
 export function writerOf({ caller, request }: Exchange): string | undefined {
   const header = request.headers["kvorum-writer"];

@@ -1,4 +1,4 @@
-/** The WebSocket of links, as OpenAPI describes it. */
+/** The route at which another cluster opens the WebSocket of a link, as OpenAPI describes it. */
 import { LINK_PROTOCOL } from "@kvorum/core";
 import { LINK_PATH } from "../../../network/links/target.js";
 import { problems, type OperationDescription } from "../openapi/responses.js";

@@ -13,8 +13,8 @@ import { ProblemError, type ProblemName } from "../problem.js";
 import type { Route } from "../routes.js";
 
 /**
- * The route has no `operation`, so its requests do not count as clients' traffic. A site that keeps reconnecting would
- * otherwise delay a node that waits for its clients to leave before it stops.
+ * The route has no `operation`, its name in the metrics, so its requests do not count as clients' traffic. A stopping
+ * node may wait until that traffic has ended, and another site that keeps reconnecting would delay it.
  */
 export const linkUpgradeRoutes: readonly Route[] = [
   { method: "GET", path: LINK_PATH, needs: "nothing", operation: undefined, handle },
@@ -60,8 +60,8 @@ function upgrade(exchange: Exchange, token: string): void {
     );
   if (api.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
   exchange.awaits(api.linkTransport.acceptor(), (accept) => {
-    // The checks are repeated, because the node may have begun to stop, or the link may have been removed, while the
-    // WebSocket library was loading.
+    // Two checks are repeated here, because the node may have begun to stop, or the link may have been removed, while
+    // the WebSocket library was loading.
     exchange.refuseIfStopping();
     const take = api.node.links.admit(token);
     if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);

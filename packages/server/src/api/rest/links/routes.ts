@@ -1,4 +1,7 @@
-/** Links to other clusters over HTTP: list, invite, add, resync and remove them (decision 85). */
+/**
+ * Links to other clusters (sites) over HTTP: list them, invite another site, connect to a site that has invited this
+ * one, compare all keys again (resync), and remove a link (decision 85).
+ */
 import { randomBytes } from "node:crypto";
 import { entryCovers, linkStatusOf, quote, TOKEN_BYTES, tokenText, withoutPause } from "@kvorum/core";
 import type { LinkStatus, LinkView } from "@kvorum/core";
@@ -38,8 +41,8 @@ function changing(change: (exchange: Exchange, name: string, body: Uint8Array) =
     const name = decodeSegment(path[PLACE_OF_NAME] ?? "", "the link's name");
     readBody(exchange, exchange.api.limits.httpDocumentBytesMax, (body) => {
       if (exchange.caller.buckets === undefined) return change(exchange, name, body);
-      // Another member may have created the link just now. So this member catches up with a majority before it checks
-      // the link's buckets.
+      // Another member may have created the link just now. So this member fetches the latest metadata from a majority
+      // before it checks that the token covers the link's buckets.
       whenHeard(exchange, (heard) => {
         const known = exchange.api.node.links.list().filter((link) => link.name === name);
         if (!heard.ok && known.length === 0) return exchange.fail(heard.failure);
@@ -98,8 +101,8 @@ function remove(exchange: Exchange, name: string): void {
 }
 
 /**
- * Responds with the link's status, and writes an audit line with its buckets and target. The request's usual audit line
- * has only the path, which does not tell which data goes where.
+ * Responds with the link's status, and writes a line to the audit log with the link's buckets and the details of the
+ * change in `about`. The request's usual audit line has only the path, which does not tell which data goes where.
  */
 function answer(exchange: Exchange, view: LinkView, about: object, token?: string): void {
   const { api, caller } = exchange;
@@ -118,7 +121,10 @@ function requireBuckets(exchange: Exchange, buckets: readonly string[]): void {
   if (denial !== undefined) throw new ProblemError("forbidden", denial);
 }
 
-/** Why the caller may not link these buckets. A denial is also written to the log. */
+/**
+ * The reason why the caller's token may not link these buckets, or undefined if it may. A denial is also written to the
+ * log.
+ */
 function denialOf({ caller, api, request }: Exchange, buckets: readonly string[]): string | undefined {
   const other = buckets.find((bucket) => caller.buckets?.some((entry) => entryCovers(entry, bucket)) === false);
   if (other === undefined) return undefined;

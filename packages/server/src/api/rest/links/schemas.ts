@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about links to other clusters. */
+/** Zod schemas of the requests and responses about links to other clusters. */
 import { linkStates } from "@kvorum/core";
 import { z } from "zod";
 import { count, timestamp } from "../openapi/schema-parts.js";

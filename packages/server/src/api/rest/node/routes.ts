@@ -11,7 +11,7 @@ export const nodeRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/openapi.json", needs: "token", operation: undefined, handle: openApi },
 ];
 
-/** The liveness check. It always gives 200: a process that can respond is alive. */
+/** The liveness check. This handler checks nothing, because a process that can respond is alive. */
 function live(exchange: Exchange): void {
   exchange.json(200, { status: "live" });
 }

@@ -1,6 +1,6 @@
 /**
  * Describes the HTTP API as OpenAPI 3.1, completely enough to generate a client. The schemas are generated from the zod
- * schemas that check the requests.
+ * schemas that describe the requests and responses.
  */
 import { z } from "zod";
 import { tableOperations } from "../tables/openapi.js";

@@ -1,6 +1,6 @@
 /**
  * The building blocks for describing operations in the OpenAPI document: their type, and helpers for responses with
- * documents or errors.
+ * JSON bodies or errors.
  */
 import type { DocumentName } from "../conflicts/schemas.js";
 import { retryAfterHeader, type Header, type Parameter } from "./parameters.js";
@@ -34,7 +34,10 @@ export const write: ProblemName[] = [
   "storage-full",
 ];
 
-/** The error responses of an operation, by status. Problems that have the same status share one response. */
+/**
+ * The error responses of an operation in OpenAPI, by status: the named errors, and those for a missing or insufficient
+ * token. Errors that have the same status share one response.
+ */
 export function problems(...names: readonly ProblemName[]): Record<string, Response> {
   const responses: Record<string, Response> = {};
   for (const name of [...names, "unauthorized", "forbidden"] as const) {

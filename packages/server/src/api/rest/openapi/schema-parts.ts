@@ -1,4 +1,4 @@
-/** The small schemas of which the documents of the HTTP API consist. */
+/** Small zod schemas that many requests and responses of the HTTP API share. */
 import { z } from "zod";
 
 export const count = z.int().nonnegative();

@@ -1,6 +1,6 @@
 /**
- * The zod schemas of the HTTP API by name, with those that belong to no topic. They check requests, and describe
- * requests and responses in the OpenAPI document.
+ * Collects the HTTP API's general zod schemas by name, and defines a few that have no file of their own, such as that
+ * of errors. They describe requests and responses in the OpenAPI document, and many also validate requests.
  */
 import { z } from "zod";
 import {
@@ -104,7 +104,9 @@ export const problem = z.object({
   trace: trace.optional(),
 });
 
-/** The schemas by name. Generated clients use these names for their types. */
+/**
+ * The general schemas of the HTTP API, by their names in OpenAPI. Generated clients use these names for their types.
+ */
 export const documents = {
   ...jsonBodies,
   BackupCut: backupCut,

@@ -14,14 +14,15 @@ import { subscriptionOrder, workReport, type SubscriptionList, type Subscription
 const PATH = "/v1/subscriptions/:bucket/:name";
 const PLACE_OF_NAME = 4;
 /**
- * The size limit for a worker's report. It returns the tickets of the changes that it was given, and each ticket
- * contains its key, so a report can be large.
+ * The size limit for the body in which a subscription's worker reports on the changes that it was given. It names each
+ * change by its ticket, a string that contains the change's key, so a report can be large.
  */
 const REPORT_BYTES_MAX = 1024 * 1024;
 
 export const subscriptionRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/subscriptions", needs: "observe", operation: undefined, handle: list },
-  // The next two routes also need the permission `list`, unless the subscription follows a single key.
+  // The next two routes also need the permission `list`, unless the subscription follows a single key. That is checked
+  // later, when the subscription's key is known.
   { method: "PUT", path: PATH, needs: "read", operation: undefined, handle: open },
   { method: "POST", path: `${PATH}/changes`, needs: "read", operation: undefined, handle: work },
   { method: "DELETE", path: PATH, needs: "configure", operation: undefined, handle: remove },
@@ -78,7 +79,10 @@ function namedIn(target: Target): Omit<SubscriptionRequest, "kind"> {
   return { bucket: bucketOf(target), name, hops: 0, lacksList: false };
 }
 
-/** The permissions are checked again with the response, because the token may be revoked while the request waits. */
+/**
+ * Passes a request about a subscription to the node. The permissions are checked before that, and again before the
+ * response, because the token may be revoked while the request waits for changes.
+ */
 function serve(exchange: Exchange, request: SubscriptionRequest, answer: (said: SubscriptionSaid) => void): void {
   const { api, caller, connection } = exchange;
   exchange.ask<SubscriptionSaid>((reply) => {
@@ -92,7 +96,10 @@ function serve(exchange: Exchange, request: SubscriptionRequest, answer: (said: 
   }, answer);
 }
 
-/** `changes` are JSON objects, each of which gets its ticket as a first field. */
+/**
+ * The response to a subscription's worker. `changes` are serialized JSON objects. Each gets its `ticket` as a first
+ * field: the string by which the worker later reports on that change.
+ */
 function workJson(said: SubscriptionSaid, changes: readonly ChangeJson[]): Buffer {
   const pieces = changes.flatMap((change, at) => [
     Buffer.from(`${at === 0 ? "" : ","}{"ticket":"${said.changes[at]?.ticket}",`),

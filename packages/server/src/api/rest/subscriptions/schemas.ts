@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about subscriptions. */
+/** Zod schemas of the requests and responses about subscriptions. */
 import { subscriptionLimits } from "@kvorum/core";
 import { z } from "zod";
 import { count, timestamp } from "../openapi/schema-parts.js";

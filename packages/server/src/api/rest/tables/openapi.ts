@@ -1,4 +1,4 @@
-/** The definitions and items of tables, as OpenAPI describes them. */
+/** The REST routes for the definitions and items of DynamoDB tables, as OpenAPI describes them. */
 import { cursor, query, type Parameter } from "../openapi/parameters.js";
 import { json, jsonContent, problems, read, type OperationDescription } from "../openapi/responses.js";
 

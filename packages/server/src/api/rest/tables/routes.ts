@@ -22,13 +22,13 @@ import { tableDocuments } from "./schemas.js";
 const PATH = "/v1/tables/:name/items";
 const DEFINITION = "/v1/tables/:name/definition";
 /**
- * The size limit for a table's definition. It is enough for the maximum number of tags and indexes, with the longest
- * names.
+ * The size limit for the JSON with a DynamoDB table's definition. It is enough for the maximum number of tags and
+ * indexes, with the longest names.
  */
 const DEFINITION_BYTES_MAX = 512 * 1024;
 
-// These routes declare only `token`, and their handlers check the permissions. Those apply to the table's name, which
-// may be too long for a bucket's. Grants give no access to tables.
+// These routes declare only that they need a valid `token`, and their handlers check the permissions. Permissions apply
+// to the table's name, which may be too long for the usual check of a bucket's name. Grants give no access to tables.
 export const tableRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/tables/:name", needs: "token", operation: undefined, handle: find },
   { method: "GET", path: PATH, needs: "token", operation: "list", handle: listItems },
@@ -40,8 +40,9 @@ export const tableRoutes: readonly Route[] = [
 ];
 
 /**
- * Tells under which bucket and key a table's item is stored. A denial here is not written to the audit log, because the
- * command line asks this for every name before it uses it as a bucket's.
+ * Responds with the bucket that stores a DynamoDB table and, if the query names an item, with its key in that bucket. A
+ * denial here is not written to the audit log, because the command line calls this route for every bucket name, to find
+ * out whether a table is meant.
  */
 function find(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["key", "sort"]);
@@ -86,8 +87,8 @@ function putItems(exchange: Exchange, target: Target): void {
 }
 
 /**
- * Parses a body with items. The limit on nesting is doubled, so that an item that is nested too deeply is rejected on
- * its own later, and does not fail the whole request.
+ * Parses a body with a DynamoDB table's items or definition. The usual limit on JSON nesting is doubled, so that an
+ * item that is nested somewhat too deeply is rejected on its own later, and does not fail the whole request.
  */
 function parsedItems(body: Uint8Array): Promise<unknown> {
   return withPauses(parsing(body, { ...ITEMS_EXTENT, levels: 2 * USUAL_EXTENT.levels }));
@@ -113,7 +114,8 @@ function drop(exchange: Exchange, target: Target): void {
 function restoreItems(exchange: Exchange, target: Target): void {
   const { batchBytesMax, batchOperationsAtOnce } = exchange.api.limits;
   const table = restoredOf(exchange, target, "write");
-  // The result is not needed: this call only rejects an unknown table before the body is read.
+  // The result is not needed: this call only rejects an unknown table, or a caller who may not write to it, before the
+  // body is read.
   tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
     answer(exchange, async () => {
@@ -126,8 +128,8 @@ function restoreItems(exchange: Exchange, target: Target): void {
 }
 
 /**
- * The table in the path, for the steps of a restore. A caller without the permission `right` is rejected before the
- * body is read. The operation itself may need further permissions.
+ * The DynamoDB table that the path names, with the operations that `kvorum restore` runs on it. A caller without the
+ * permission `right` is rejected before the body is read. The operation itself may need further permissions.
  */
 function restoredOf(exchange: Exchange, target: Target, right: Right): RestoredTable {
   exchange.needs(right, nameOf(target), "/v1/tables/:name");
@@ -147,8 +149,9 @@ interface Refused {
 }
 
 /**
- * Stores the items, and returns those that were rejected as invalid. Any other error fails the whole request, with the
- * effect `none` only if no item at all can have been stored.
+ * Stores the items of a DynamoDB table, and returns those that were rejected as invalid. Any other error fails the
+ * whole request. Its `effect` becomes `unknown` if any item may have been stored, so that the client does not conclude
+ * that nothing was written.
  */
 async function putAll<Item>(table: Writer<Item>, items: readonly Item[], atOnce: number): Promise<Refused[]> {
   const refused: Refused[] = [];

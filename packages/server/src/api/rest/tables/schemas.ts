@@ -1,4 +1,7 @@
-/** Zod schemas of a table's items. DynamoDB's own rules check each item, so here it may be anything. */
+/**
+ * Zod schemas of the REST routes for DynamoDB tables. An item may be anything here, because the DynamoDB API's own
+ * rules check it later.
+ */
 import { limits } from "@kvorum/core";
 import { z } from "zod";
 import { tableDefinition } from "../../../dynamodb/model/tables/definition.js";

@@ -1,4 +1,7 @@
-/** Tokens over HTTP, for administrators: list, create and revoke them, and admit new members (decision 50). */
+/**
+ * Tokens over HTTP, for administrators: list, create and revoke them, and create the tokens with which new members join
+ * (decision 50).
+ */
 import { randomBytes } from "node:crypto";
 import {
   fail,
@@ -54,8 +57,8 @@ function whoami(exchange: Exchange, { query }: Target): void {
 function list(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   const { access } = exchange.api;
-  // The tokens are listed even if no majority responds, and marked as partial, because an administrator can still
-  // revoke one then.
+  // If no majority responds, the tokens that this member knows are listed anyway, and marked as partial, so that an
+  // administrator can still revoke one. The request fails only if it knows none.
   whenHeard(exchange, (heard) => {
     const tokens = access.tokens().map(documentOf);
     if (!heard.ok && tokens.length === 0) return exchange.fail(heard.failure);

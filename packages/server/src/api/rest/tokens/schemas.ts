@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about tokens. */
+/** Zod schemas of the requests and responses about tokens. */
 import { limits, rights, TOKEN_BUCKETS_MAX } from "@kvorum/core";
 import { z } from "zod";
 import { lifetime } from "../lifetimes.js";

@@ -1,4 +1,4 @@
-/** The operations about clients' requests, as OpenAPI describes them. */
+/** The routes that report on clients' traffic and on the members' use of resources, as OpenAPI describes them. */
 import { json, problems, read, type OperationDescription } from "../openapi/responses.js";
 import * as parameters from "../openapi/parameters.js";
 

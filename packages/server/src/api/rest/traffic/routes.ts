@@ -1,6 +1,6 @@
 /**
- * What all members report: their clients' requests of the last hour, hot keys, slow requests with their traces, and
- * what they use of their machines.
+ * Routes that collect a report from every member: the rates and latencies of its clients' requests in the last hour,
+ * its most requested (hot) keys, its slow requests with their traces, and its use of its machine.
  */
 import type { z } from "zod";
 import type { Name } from "../../../conflicts/node-keys.js";

@@ -1,4 +1,4 @@
-/** Zod schemas of the documents about clients' requests. They also validate the reports that other members send. */
+/** Zod schemas of the responses about clients' traffic. They also validate the reports that other members send. */
 import { z } from "zod";
 import { sampleFields } from "../../../observability/traffic/samples.js";
 import { explainedWrite } from "../keys/schemas.js";
@@ -64,5 +64,5 @@ export const slowRequests = z.object({
   unreached,
 });
 
-/** These schemas, by their names in the OpenAPI document. */
+/** The schemas of the responses about clients' traffic, by their names in the OpenAPI document. */
 export const trafficDocuments = { HotKeys: hotKeys, SlowRequests: slowRequests, Traffic: traffic } as const;

@@ -28,7 +28,8 @@ import { attemptOf, idempotencyKeyOf, writerOf } from "../keys/write-headers.js"
 const PATH = "/v1/transactions";
 
 export const transactionRoutes: readonly Route[] = [
-  // The route needs only a valid token. The permissions on the buckets are checked once the body has named them.
+  // The route itself needs only a valid token or grant. The permissions on the buckets are checked once the body has
+  // named them.
   { method: "POST", path: PATH, needs: "credential", operation: "transaction", handle: transact },
 ];
 
@@ -70,7 +71,10 @@ function transact(exchange: Exchange, target: Target): void {
   });
 }
 
-/** Runs a transaction when there is memory for the values that it reads. */
+/**
+ * Runs a transaction once memory is reserved for the values that its `get` operations may return. It fails if that
+ * memory does not become free in time.
+ */
 function withMemory(
   exchange: Exchange,
   operations: readonly Operation[],
@@ -121,7 +125,10 @@ function* transactionIn(body: Uint8Array, most: number): Steps<SentOperation[]> 
   return checked;
 }
 
-/** An operation, with its condition `ifMatch` as the client sent it, which an error message may have to quote. */
+/**
+ * An operation of a transaction, with its condition `ifMatch` as the client sent it, which an error message may have to
+ * quote.
+ */
 type SentOperation = Operation & { readonly ifMatch: string | undefined };
 
 function operationOf(document: z.infer<typeof transactionOperation>): SentOperation {
@@ -137,7 +144,8 @@ function versionIn(ifMatch: string): string {
   const versions = matchOf("ifMatch", ifMatch);
   if (versions === "any") return "*";
   if (versions.length > 1) throw new ProblemError("bad-parameter", "in a transaction, ifMatch is * or one entity tag");
-  // A weak tag and the quoted tag "*" match no value. They become the empty version, which no value has.
+  // A weak tag and the quoted tag "*" (unlike the bare wildcard) match no value. They become the empty version, which
+  // no value has, so that the condition fails.
   return versions.find((version) => version !== "*") ?? "";
 }
 
@@ -152,7 +160,8 @@ function authorize({ caller, api, request }: Exchange, operations: readonly Oper
 
 /**
  * Fails a transaction that names a bucket which is not strongly consistent. That is a mistake in the request, so it
- * gets 400, as `If-Match` does there; the node's 409 would invite a retry.
+ * gets 400, as `If-Match` does in such a bucket. The node's own error, `kind-fixed`, would give 409, which invites a
+ * retry.
  *
  * The node's `detail` advises making the bucket consistent. If the name is a DynamoDB table's, that would only create
  * an empty bucket of the same name, so other advice is given.

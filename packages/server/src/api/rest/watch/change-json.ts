@@ -1,6 +1,6 @@
 /**
- * The JSON data of a watch's `change` events. All watchers on a node get the same `KeyChange` objects, so each change
- * is merged and serialized only once.
+ * The JSON data of a watch's `change` events. Watchers on a node share their `KeyChange` objects, so the JSON is cached
+ * for each object, and a change is not merged and serialized again for every watcher.
  */
 import type { KeyChange, Primitives } from "@kvorum/core";
 import { jsonBytes } from "../../../values/json-pieces.js";
@@ -11,8 +11,8 @@ import { kindOfRead, nameOfRead } from "../keys/named-reads.js";
 import type { MergedForm } from "../parameters.js";
 
 /**
- * A change as JSON. A large one that differs for each watcher, by its read name, is a list of pieces, so that the
- * watchers share the large pieces.
+ * A change of a key as JSON. For a document, each watcher gets its own random prefix in the causal context
+ * (named-reads.ts). A large change is then a list of pieces, so that the watchers share all but that prefix.
  */
 export type ChangeJson = Printed | readonly Buffer[];
 type Printed = string | Buffer;
@@ -20,8 +20,8 @@ type Printed = string | Buffer;
 const CONTEXT_FIELD = ',"context":"';
 
 /**
- * A change up to this size is kept as a string. A larger one stays a buffer, which the watchers share without copying
- * it.
+ * The JSON of a change up to this size is kept as a string. A larger one stays a buffer, which the watchers share
+ * without copying it.
  */
 const JOINED_BYTES_MAX = 16 * 1024;
 
@@ -63,8 +63,8 @@ export async function mergedChangesJson(
 }
 
 /**
- * Inserts a new read name into the context of a change's JSON, so that each watcher of a document gets a context of its
- * own (named-reads.ts).
+ * Inserts a new read name into the context in a change's JSON. That is a random prefix which identifies the write that
+ * is based on this read, so each watcher of a document needs its own (named-reads.ts).
  */
 function named(api: RestContext, { got }: KeyChange, json: Printed): ChangeJson {
   if (got.context.length === 0) return json;

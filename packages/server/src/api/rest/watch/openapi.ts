@@ -1,4 +1,4 @@
-/** Watching, as OpenAPI describes it. */
+/** The route that streams changes as server-sent events (a watch), as OpenAPI describes it. */
 import { bucketInPath, siblingsOfItems, type Parameter } from "../openapi/parameters.js";
 import { plain, problems, type OperationDescription } from "../openapi/responses.js";
 

@@ -28,7 +28,8 @@ function watch(exchange: Exchange, target: Target): void {
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
   exchange.needs(rightsToWatch(scope), scope.bucket, PATH, keysToWatch(scope));
   // The stream calls this repeatedly, because the token may be revoked, or the cluster may begin to require tokens,
-  // while it is open. For a grant, only its validity is checked again, and not its signature.
+  // while the stream is open. For a grant, this checks only that it is still valid, and does not verify its signature
+  // again.
   const isAllowed = (): boolean =>
     caller.isGrant === true
       ? caller.isValid
@@ -64,7 +65,7 @@ function watch(exchange: Exchange, target: Target): void {
     (reply) => {
       const answer: typeof reply = (outcome) => {
         // A browser's EventSource stops reconnecting after an error status. So a watch that resumes from a cursor
-        // starts its stream despite a temporary failure, and retries within it.
+        // starts its stream despite a temporary failure, such as a missed quorum, and the stream retries.
         const waits = !outcome.ok && cursor !== "" && isPassing(outcome.failure);
         reply(waits ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
       };

@@ -1,7 +1,7 @@
 /**
- * The event stream of one watcher. It asks the node for the next page of changes only when the client has read the
- * previous one. So a slow client holds at most two pages of memory, and these count toward the limit for all
- * connections (I427).
+ * The stream of server-sent events for one watcher. It asks the node for the next page of changes only when the client
+ * has taken the previous one from the stream. So a slow client holds at most two pages in memory, and these count
+ * toward the memory limit that all HTTP connections share (I427).
  */
 import { Readable } from "node:stream";
 import { cursorAfter, type ClientWatched, type Failure, type Outcome, type WatchScope } from "@kvorum/core";
@@ -10,15 +10,24 @@ import type { Exchange } from "../exchange.js";
 import type { MergedForm } from "../parameters.js";
 import { changeJson, mergedChangesJson, type ChangeJson } from "./change-json.js";
 
-/** How often the stream checks the token, its memory, and whether the node is about to stop. */
+/**
+ * How often a watch's stream checks that its token is still valid and the node is not about to stop, and charges its
+ * unread bytes to the connection's memory budget.
+ */
 const LOOK_MS = 500;
 const RETRY_MS = 250;
-/** How long a browser waits before it connects again. */
+/**
+ * How long a browser waits before it reconnects after a watch's stream has ended. It is sent as the stream's `retry`
+ * field.
+ */
 const RECONNECT_MS = 1_000;
 
 export class WatchStream extends Readable {
   #cursor = "";
-  /** Whether a page has been requested from the node, or the first one is still to come. */
+  /**
+   * True from the request for a page of changes, and from the stream's creation, until a page has been sent. It keeps
+   * `_read` from requesting a second page meanwhile.
+   */
   #isBusy = true;
   #isOver = false;
   #countedBytes = 0;
@@ -33,7 +42,10 @@ export class WatchStream extends Readable {
     super({ highWaterMark: 1 });
   }
 
-  /** Starts the stream with its first page. `cursor` is the one that the client has sent, or empty. */
+  /**
+   * Starts the stream with the event `ready` and the first page of changes. `cursor` is the position from which the
+   * client has asked to resume, or empty for a new watch.
+   */
   begin(cursor: string, first: ClientWatched): void {
     if (!this.exchange.open) return;
     this.#cursor = cursor || first.cursor;
@@ -128,8 +140,8 @@ export class WatchStream extends Readable {
   }
 
   /**
-   * Ends the stream without an error event. The client then reconnects, and either gets the reason as a status, or
-   * reaches another node.
+   * Ends the stream without an error event. The client then reconnects, and either learns the reason from the new
+   * response's HTTP status, or reaches another node.
    */
   #end(): void {
     if (!this.#isOver) this.push(null);
