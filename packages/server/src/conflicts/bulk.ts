@@ -18,14 +18,20 @@ import { ChangedSince, undo, UnknownResolution } from "./undo.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 import { postponedKeys } from "./inbox.js";
 
-/** A key from the results of a dry run. `seen` is the fingerprint of what the dry run showed for it. */
+/**
+ * A key from the results of a dry run, which shows what a rule would write for each conflict without writing it. `seen`
+ * is a hash of the key's versions and of that result. The real run skips the key if the hash has changed.
+ */
 export interface Previewed extends Name {
   readonly seen: string;
 }
 
 export interface BulkOrder {
   readonly rule: Rule;
-  /** If set, exactly these keys from a dry run are resolved, instead of a page of the list of conflicts. */
+  /**
+   * The keys that an earlier dry run has shown. If set, the rule is applied only to these, and not to the next page of
+   * the cluster's list of conflicts.
+   */
   readonly previewed: readonly Previewed[] | undefined;
   readonly bucket: string | undefined;
   readonly ageMs: number;
@@ -34,7 +40,9 @@ export interface BulkOrder {
   readonly cursor: string | undefined;
   readonly dryRun: boolean;
   /**
-   * The ID that groups all pages of one run of a rule. The first page leaves it undefined, and gets it in its result.
+   * The ID of one run of a rule over many keys, which takes one request for each page of keys. The first request leaves
+   * it undefined, and gets a new ID in its result. Later ones pass that ID, so that all pages form one entry in the
+   * history of resolutions, and can be undone together.
    */
   readonly batch: string | undefined;
   readonly by: string | undefined;
@@ -46,22 +54,32 @@ export interface BulkResult extends Name {
   /** The reason, if the key was skipped or failed. */
   readonly why?: string;
   readonly decided?: WriteBack;
-  /** Set instead of `decided` if the page's results already hold too many bytes of values. */
+  /**
+   * Set instead of `decided`, the value that the rule has chosen, if that value is left out to keep the response small:
+   * together, the values of this page's results would exceed `limits.batchBytesMax`.
+   */
   readonly omitted?: true;
-  /** In a dry run: a fingerprint of the versions and of `decided`. The real run skips the key if that has changed. */
+  /**
+   * Only in a dry run: a hash of the key's versions and of `decided`, the value that the rule would write. The client
+   * can send it back with the real run, which then skips the key if either has changed.
+   */
   readonly seen?: string;
 }
 
 export interface BulkPage {
-  /** The ID of this run of the rule, by which it can be continued or undone. Null for a dry run. */
+  /**
+   * The ID of this run of a rule over many conflicts. The client passes it with its request for the next page, or to
+   * undo the whole run. Null for a dry run, which writes nothing.
+   */
   readonly batch: string | null;
   readonly results: readonly BulkResult[];
   readonly cursor: string | null;
 }
 
 /**
- * A key that a rule has resolved, or may have resolved, with the ID of that resolution. An item of an ordered bucket
- * also has its sort key.
+ * A key whose conflict a rule (such as `newest`) has resolved, with the ID of that resolution. It is stored so that the
+ * rule's run can be undone. A key is also listed if its write has failed with an unknown effect. An item of an ordered
+ * bucket also has its sort key.
  */
 type Done = readonly [bucket: string, key: string, resolution: string, ...sort: string[]];
 
@@ -118,8 +136,8 @@ async function one(
       return { ...result, outcome: "skipped", why: "it has changed since the preview" };
     }
     if (dryRun) {
-      // The merged value may not be a valid item of its table, for example because it is too large. The dry run checks
-      // that too, so that it fails where the real run would.
+      // The value that the rule has chosen may not be a valid item of its DynamoDB table, for example because it is too
+      // large. The dry run checks that too, so that it fails where the real run would.
       const table = keys.tableOf(bucket);
       if (table !== undefined && "value" in decided)
         await keys.compute(ITEM_WRITE, {
@@ -141,8 +159,8 @@ async function one(
       by,
       batch,
     }).catch((error: unknown) => {
-      // The write may have taken effect, so the key is recorded for the rule's undo. If it has not, the undo leaves the
-      // key alone.
+      // The resolution's write has failed, but may have taken effect. So the key is still recorded among those that an
+      // undo of the rule's run visits. If the write had no effect, the undo leaves the key alone.
       if (error instanceof NodeFailure && error.problem.effect === "unknown") done.push(entry);
       throw error;
     });
@@ -155,8 +173,9 @@ async function one(
 }
 
 /**
- * A hash of a key's versions and of the value that the rule makes of them. The value is included because the bucket's
- * merge rules may change between a dry run and the real one (I296).
+ * A hash of a key's versions and of `decided`, which a rule would write to resolve their conflict. A dry run returns
+ * it, and the real run compares it, so as to write only what was previewed. `decided` is included because the bucket's
+ * merge rules may change in between (I296).
  */
 function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
   const dots = versions.map(({ dot }) => formatDot(dot));
@@ -167,14 +186,16 @@ function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
 }
 
 /**
- * How many resolved keys, or items with sort keys, one document lists. So many fit into one value, even if JSON escapes
- * each byte of their names with six.
+ * The keys that a rule has resolved are listed in stored JSON documents, for undo. This is the most entries in one such
+ * document: `items` applies if any has a sort key, and otherwise `keys`. So many fit into the size limit of a value,
+ * even if JSON escapes each byte of their names with six.
  */
 const DONE_PER_DOCUMENT = { keys: 128, items: 24 };
 
 /**
- * Records the keys that one page has resolved, for undo, and updates the rule's entry in the history. The keys go into
- * numbered documents of their own, so that no document becomes large.
+ * Records the keys that a rule has resolved in one page of its run, so that the run can be undone, and updates the
+ * run's entry in the cluster's history of resolutions. The keys go into numbered documents of their own, so that no
+ * document becomes large.
  */
 async function recordPage(
   keys: NodeKeys,
@@ -183,8 +204,8 @@ async function recordPage(
 ): Promise<void> {
   const known = (await readHistory(keys)).find((each) => each.id === id);
   let pages = known?.pages ?? 0;
-  // The history keeps only the latest entries, so it may have lost the rule's count of documents. This skips those that
-  // exist, so as not to overwrite them.
+  // `pages` is the number of the next document to write. The history keeps only its latest entries, so it may have lost
+  // this run's count. The loop skips the documents that exist, so as not to overwrite them.
   while ((await readPage(keys, id, pages)).length > 0) pages++;
   const size = DONE_PER_DOCUMENT[done.some((each) => each.length > 3) ? "items" : "keys"];
   for (let from = 0; from < done.length; from += size) {
@@ -210,7 +231,10 @@ async function recordPage(
 
 export interface UndonePage {
   readonly undone: number;
-  /** The number of keys that were left as they are, because they were written after the rule had resolved them. */
+  /**
+   * The number of keys that were left as they are: they have changed since the rule resolved them, or what the undo
+   * needs is no longer stored.
+   */
   readonly changed: number;
   readonly cursor: string | null;
 }
@@ -227,8 +251,8 @@ export async function undoRule(
 }
 
 /**
- * Undoes the resolutions in `done`. `cursor` is null for the last page, after which the history shows the rule as
- * undone.
+ * Undoes the resolutions in `done`, which is one page of the rule's run `id`. `cursor` names the next page, and is null
+ * if this is the last. The run is then marked as undone in the history of resolutions.
  */
 async function undoPage(
   keys: NodeKeys,

@@ -1,6 +1,7 @@
 /**
- * The inbox's computations whose time grows with the size of the values, and which therefore run in a worker process if
- * they are large. Their results are bytes or small objects, so that the node's own process need not parse them.
+ * The computations of the conflict inbox (where people inspect and resolve conflicts) whose time grows with the size of
+ * the values, and which therefore run in a worker process if they are large. Their results are bytes or small objects,
+ * so that the node's own process need not parse them.
  */
 import {
   areCarried,
@@ -38,12 +39,18 @@ interface Conflict extends Versions {
 const weightOf = ({ versions }: Versions): number => weightOfVersions(versions);
 
 /**
- * Estimates the cost of building a merge view. It is a multiple of the versions' own weight, because a view names each
- * part by its whole path, and so can be far larger than they are.
+ * Estimates the cost of building the row-by-row comparison of a key's versions that a person sees (`MergeView`), or of
+ * similar work. The unit is the bytes of JSON that would take as long to process, and costly work goes to a worker
+ * process. The result is three times the estimate for merely merging the versions, because each row carries its field's
+ * whole path, so the comparison can be far larger than the values.
  */
 export const weightOfView = (conflict: Versions): number => 3 * weightOf(conflict);
 
-/** Builds the `MergeView` of a conflict, as JSON. Undefined if the versions have none, or if it is too large. */
+/**
+ * Builds the row-by-row comparison of a key's versions that a person sees when resolving their conflict (`MergeView`),
+ * as JSON. Undefined if that JSON is too large, or if there is nothing to compare: there are fewer than two versions,
+ * or one is a delete or is not text.
+ */
 export const VIEW: Computation<Conflict, Uint8Array | undefined> = {
   name: "view",
   weightOf: weightOfView,
@@ -60,8 +67,9 @@ export const QUESTIONS: Computation<Conflict, number | null> = {
 };
 
 /**
- * For each version, what it has changed concurrently with a delete, as JSON. Undefined for the delete itself, and for
- * changes that are too large.
+ * For a key that was deleted and edited concurrently: the changes of each version that the delete had not seen, as
+ * JSON, to show to a person. An element is undefined for a delete, and for a version whose changes exceed its equal
+ * share of the size limit.
  */
 export const RACED_EDITS: Computation<Conflict, readonly (Uint8Array | undefined)[]> = {
   name: "changes beside a delete",
@@ -91,8 +99,9 @@ export const DECIDE: Computation<Conflict & { readonly way: Way }, WriteBack | U
 };
 
 /**
- * Computes the change record of a resolution. This is `RECORD_CHANGES` under another name, so that it does not run in
- * the worker process for which patches wait.
+ * Computes the change record for the value that resolves a conflict. This is a copy of `RECORD_CHANGES` under another
+ * name. A computation's name selects its worker process, so a large resolution does not occupy the one that
+ * applications' patches need.
  */
 export const RECORD: typeof RECORD_CHANGES = { ...RECORD_CHANGES, name: "decision's record" };
 

@@ -13,8 +13,8 @@ export function decisionWrite(resolution: string): string {
 }
 
 /**
- * The idempotency key with which an undo restores one version. `at` is that version's index among those that the
- * resolution replaced.
+ * The idempotency key with which the undo of a conflict's resolution restores one version. `resolution` is the
+ * resolution's ID. `at` numbers the restored version, normally by its index among those that the resolution replaced.
  */
 export function undoWrite(resolution: string, at: number): string {
   return `undo ${resolution} ${at}`;
@@ -39,9 +39,10 @@ export function writeAmong(
 }
 
 /**
- * Returns a test for whether a version was created by one of the idempotency keys in `writes`, or is covered by
- * `leftWith`. That is the context, in base64url, which the write of a document has returned. It is needed because such
- * a write's versions may carry no idempotency key.
+ * Returns a test for whether a version stems from certain writes of the key, such as a resolution and its undo. It does
+ * if one of the idempotency keys in `writes` created it, or if `leftWith` covers it. `leftWith` is the context, in
+ * base64url, that such a write has returned if it was the edit of a document, whose versions may carry no idempotency
+ * key.
  */
 export function isWrittenBy(
   keys: NodeKeys,
@@ -56,8 +57,9 @@ export function isWrittenBy(
 }
 
 /**
- * The versions of `state` that `context` covers, oldest first: those that the reader was shown. Versions that have
- * expired since `state` was read still count, so that each version keeps its index.
+ * The versions of `state` that `context` covers, oldest first: those that were shown to the person who read that
+ * context. A delete is included only if it conflicts with one of the values. Versions that have expired since `state`
+ * was read still count, so that each version keeps its index.
  * @throws NodeFailure if the context is invalid
  */
 export function shownIn(keys: NodeKeys, bucket: string, state: KeyState, context: Uint8Array): readonly Sibling[] {
@@ -84,8 +86,9 @@ export function expiring(expires: number | null | undefined): Pick<KeyWrite, "tt
 }
 
 /**
- * Awaits a step that comes after the request may have changed a key. If it fails, the error gets the effect `unknown`,
- * and its message begins with `state`, which says what has been done so far.
+ * Awaits a step that runs after the request may already have changed a key. If the step fails with a `NodeFailure`, the
+ * error gets the effect `unknown`, so that the client does not conclude that nothing was written. Its message then
+ * begins with `state`, a text that says what has been done so far.
  */
 export async function afterChanges<T>(state: string, step: Promise<T>): Promise<T> {
   try {
@@ -98,8 +101,9 @@ export async function afterChanges<T>(state: string, step: Promise<T>): Promise<
 }
 
 /**
- * Awaits a step that comes before the key itself is written. If it fails, the key is unchanged, so the error gets the
- * effect `none`.
+ * Awaits a step that prepares the write of a user's key, such as storing the data for its undo. If the step fails with
+ * a `NodeFailure`, that key is still unchanged, so the error gets the effect `none`, whatever the step itself may have
+ * written.
  */
 export async function unharmed<T>(step: Promise<T>): Promise<T> {
   try {

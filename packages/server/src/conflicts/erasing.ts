@@ -1,6 +1,7 @@
 /**
- * Erases what the inbox keeps about keys that were purged, or deleted with their bucket: their resolutions, their
- * notes, and the old versions that are kept for undo.
+ * Erases what the conflict inbox keeps about keys that were purged (erased on request, with their past values) or
+ * deleted with their bucket: who resolved their conflicts, people's notes on them, and the old versions that are kept
+ * for undo.
  */
 import { limits, type Purged } from "@kvorum/core";
 import { forgetDecisions } from "./history.js";
@@ -9,16 +10,18 @@ import { nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { isEmptyNote, namedBy, readNotes, setNote } from "./notes.js";
 
 /**
- * Removes a deleted bucket's keys from the history and the notes. Their records for undo are not touched here, because
- * the replicas remove those themselves.
+ * Removes a deleted bucket's keys from the cluster's history of conflict resolutions, and from people's notes on
+ * conflicts. The old versions that are kept to undo those resolutions are not touched here, because the replicas that
+ * store them remove them.
  */
 export function forgetBucket(keys: NodeKeys, bucket: string): Promise<void> {
   return forget(keys, (name) => name.bucket === bucket);
 }
 
 /**
- * Erases the inbox's data about purged keys. Purges that arrive while it is busy are handled together, because all of
- * them change the same two documents: the history and the notes.
+ * Erases what the conflict inbox has stored about keys that were purged, which means erased on request together with
+ * their past values. Purges that arrive while an erasure is running are handled together in the next one, because all
+ * of them change the same two documents: the history of resolutions, and people's notes on conflicts.
  */
 export class PurgedKeys {
   #waiting: Purged[] = [];
@@ -46,8 +49,9 @@ export class PurgedKeys {
 async function erase(keys: NodeKeys, purges: readonly Purged[]): Promise<void> {
   const ofKeys = new Map(purges.filter(({ isPrefix }) => !isPrefix).map((each) => [nameOf(each), each]));
   const ofPrefixes = purges.filter(({ isPrefix }) => isPrefix);
-  // Only data from before the purge is erased, with a margin for clock skew. A node that was down learns of a purge
-  // late, and the key may have been written and resolved again by then.
+  // A purge erases a key with its past values. Only the resolutions and notes from before the purge are erased here,
+  // with a margin for clock skew. A node that was down learns of a purge late, and the key may have been written and
+  // resolved again by then.
   const isErased = (name: Name, atMs: number): boolean =>
     [ofKeys.get(nameOf(name)), ...ofPrefixes.filter((each) => hasPrefix(name, each))].some(
       (each) => each !== undefined && atMs <= each.atMs + limits.clockSkewMaxMs,
@@ -61,7 +65,11 @@ function hasPrefix({ bucket, key }: Name, prefix: Purged): boolean {
   return bucket === prefix.bucket && key.startsWith(prefix.key);
 }
 
-/** Removes the erased keys from the two documents that all buckets share: the history of resolutions, and the notes. */
+/**
+ * Removes the entries for which `isErased` holds from two documents that all buckets share: the history of conflict
+ * resolutions, and people's notes on conflicts. `isErased` gets an entry's key and the time at which the entry was
+ * made.
+ */
 async function forget(keys: NodeKeys, isErased: (name: Name, atMs: number) => boolean): Promise<void> {
   await forgetDecisions(
     keys,

@@ -8,12 +8,12 @@ import { nameOf, type NodeKeys } from "./node-keys.js";
 import { changeDocument, readDocument, type DocumentKind } from "./system-documents.js";
 
 /**
- * The rules that release 0.1 knows. It discards a history whose field `rule` has any other value, so newer rules are
- * stored in `laterRule`.
+ * The rules for resolving conflicts in bulk that release 0.1 knows. That release discards the whole stored history of
+ * resolutions if an entry's field `rule` names any other, so newer rules are stored in the field `laterRule`.
  */
 const firstRules = ["newest", "union", "higher"] as const;
 export const rules = ["merge", ...firstRules] as const;
-/** The rules by which many conflicts can be resolved at once. */
+/** The name of a rule, such as `newest`, by which the conflicts of many keys can be resolved without a person. */
 export type Rule = (typeof rules)[number];
 
 export interface Undone {
@@ -21,10 +21,13 @@ export interface Undone {
   readonly by: string | null;
 }
 
-/** One entry of the history: a person's resolution of one key, or a rule's resolution of many. */
+/**
+ * One entry in the history of conflict resolutions: the resolution of one key, or one run of a rule (such as `newest`)
+ * over many keys.
+ */
 export interface Resolution {
   readonly id: string;
-  /** When it was made, in milliseconds since the epoch. */
+  /** When the conflict was resolved, in milliseconds since the epoch. */
   readonly at: number;
   readonly by: string | null;
   /** The bucket of the resolved keys; null if a rule was applied to all buckets. */
@@ -37,18 +40,24 @@ export interface Resolution {
   readonly how: string;
   readonly rule: (typeof firstRules)[number] | null;
   readonly laterRule?: string | undefined;
-  /** If a rule made this resolution, the ID of the entry for that rule's whole run. Otherwise null. */
+  /**
+   * The ID of the run, if a rule (such as `newest`) made this resolution in a run over many keys. The entry for the
+   * whole run has its own ID here. Null for a person's resolution.
+   */
   readonly batch: string | null;
-  /** The number of versions that the resolution replaced. */
+  /** The number of versions that the resolution replaced; 0 in the entry for a rule's whole run over many keys. */
   readonly versions: number;
-  /** The number of keys that a rule has resolved; 1 for a person's resolution. */
+  /** The number of keys that this entry stands for: 1, except in the entry for a rule's whole run over many keys. */
   readonly count: number;
-  /** The number of documents that list a rule's resolved keys (bulk.ts); 0 for a person's resolution. */
+  /**
+   * In the entry for a rule's whole run over many keys: the number of stored documents that list those keys for undo
+   * (bulk.ts). Otherwise 0.
+   */
   readonly pages: number;
   readonly undone: Undone | null;
   /**
-   * Set if a client had written the key after the versions were shown, so that its write is concurrent with the
-   * resolution. Such a resolution cannot be undone, because an undo would lose that write (I1756).
+   * Set if a client wrote the key between the read on which the resolution is based and the resolution itself, so that
+   * both writes remain as siblings. Such a resolution cannot be undone, because an undo would lose that write (I1756).
    */
   readonly wasConcurrent?: true | undefined;
 }
@@ -78,19 +87,23 @@ export function storedRule(rule: Rule | undefined): Pick<Resolution, "rule" | "l
   return rule === "merge" ? { rule: null, laterRule: rule } : { rule: rule ?? null };
 }
 
-/** How long a resolution can be undone and appears in the key's history: 30 days. */
+/**
+ * How long the data for undoing a conflict's resolution is kept: 30 days. It is the time to live of the stored record
+ * that has a key's resolutions and its replaced versions.
+ */
 export const KEPT_SECONDS = 30 * 24 * 3600;
 
 export interface HistoryLine extends Resolution {
   /**
-   * Whether the history allows an undo. The undo may still be refused, if an ordinary write has changed the key since.
+   * Whether the resolution can be undone as far as the list of resolutions shows. For example, it must be its key's
+   * latest, and not be undone yet. The undo may still be refused, as when an ordinary write has changed the key since.
    */
   readonly undoable: boolean;
 }
 
 /**
- * Adds to each entry whether it can be undone, which only a key's latest resolution can. `entries` must have the newest
- * first.
+ * Adds to each resolution of a conflict whether it can be undone. It can if it is its key's latest, is not undone yet,
+ * was not concurrent with another write, and is younger than `KEPT_SECONDS`. `entries` must have the newest first.
  */
 export function linesOf(entries: readonly Resolution[], nowMs: number): readonly HistoryLine[] {
   const decided = new Set<string>();
@@ -113,8 +126,8 @@ export const resolutionList: DocumentKind<readonly Resolution[]> = {
 };
 
 /**
- * Sorts the entries, newest first, and returns at most `most`. Two copies of one entry are merged: the higher count of
- * keys is kept, and the entry counts as undone if either copy does.
+ * Sorts entries of the history of conflict resolutions, newest first, and returns at most `most`. Entries with the same
+ * ID are merged: the one that counts more resolved keys is kept, and the entry counts as undone if either copy does.
  */
 export function newest(entries: readonly Resolution[], most: number): readonly Resolution[] {
   const merged = new Map<string, Resolution>();
@@ -135,7 +148,10 @@ export async function readHistory(keys: NodeKeys): Promise<readonly Resolution[]
   return (await readDocument(keys, NAME, resolutionList)).value;
 }
 
-/** Adds an entry, or replaces the older state of the same entry. */
+/**
+ * Stores an entry in the cluster's history of conflict resolutions, merged with any stored entry of the same ID. The
+ * oldest entries are dropped if the history is full.
+ */
 export async function remember(keys: NodeKeys, entry: Resolution): Promise<void> {
   await changeDocument(keys, NAME, resolutionList, {
     ttlSeconds: 0,
@@ -143,7 +159,10 @@ export async function remember(keys: NodeKeys, entry: Resolution): Promise<void>
   });
 }
 
-/** The first entries that fit into one value: with long keys, these are fewer than {@link ENTRIES_MAX}. */
+/**
+ * The leading entries whose JSON list fits into the size limit of one stored value. If the resolved keys have long
+ * names, these are fewer than the history's usual maximum of {@link ENTRIES_MAX}.
+ */
 function fitting(entries: readonly Resolution[]): readonly Resolution[] {
   let bytes = 1;
   return entries.filter((entry) => (bytes += Buffer.byteLength(JSON.stringify(entry)) + 1) <= limits.valueBytesMax);

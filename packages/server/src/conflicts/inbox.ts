@@ -23,22 +23,25 @@ import type { ShownValue } from "./reading.js";
 import { returnable } from "./shown-state.js";
 import { restoredFrom } from "./undo.js";
 
-/** The filters for the list of conflicts. `open` leaves out those that a person has postponed. */
+/**
+ * The filters for the list of conflicts. A person can postpone a conflict until a chosen time: `open` leaves those out,
+ * and `postponed` lists only those.
+ */
 export const inboxStates = ["all", "open", "postponed"] as const;
 export type InboxState = (typeof inboxStates)[number];
 
 export interface InboxEntry extends ConflictView {
   readonly note: Note | undefined;
   /**
-   * How many conflicts the merge of the versions leaves for a person. Null if the versions cannot be merged, are too
-   * large, or were not read.
+   * How many conflicts remain for a person to resolve after the key's versions are merged automatically. Null if that
+   * was not computed, as when the versions cannot be merged or are too large, or the caller may not read them.
    */
   readonly questions?: number | null;
 }
 
 export interface InboxPage extends ConflictViews {
   readonly conflicts: readonly InboxEntry[];
-  /** The number of postponed conflicts that match the query. */
+  /** The number of keys that match the query, and whose conflict a person has postponed. It covers all pages. */
   readonly postponed: number;
 }
 
@@ -47,8 +50,8 @@ export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: Inb
   const putOff = postponedKeys(keys, notes);
   const scope = state === "open" ? { except: putOff } : state === "postponed" ? { only: putOff } : {};
   const page = await keys.conflicts({ ...query, ...scope });
-  // The postponed keys are counted by a query, and not by their notes, because an application may have resolved some
-  // that still have a note.
+  // A person postpones a conflict by storing a note on its key. The postponed conflicts are counted by a query, and not
+  // by counting those notes, because a note stays when an application resolves the conflict.
   const { cursor: _, ...first } = query;
   const postponed = putOff.length === 0 ? 0 : (await keys.conflicts({ ...first, limit: 1, only: putOff })).total;
   const conflicts = page.conflicts.map((conflict) => ({ ...conflict, note: notes[nameOf(conflict)] }));
@@ -56,8 +59,9 @@ export async function listInbox(keys: NodeKeys, query: ConflictQuery, state: Inb
 }
 
 /**
- * The list counts the conflicts of a key only if none of its versions is larger than this, because each request merges
- * a whole page of keys.
+ * The list of keys with conflicts can show, for each key, how many of its paths conflict. That number is left out for a
+ * key with a version larger than this, because finding it takes a merge, and one request does that for a whole page of
+ * keys.
  */
 const LISTED_BYTES_MAX = 64 * 1024;
 
@@ -87,15 +91,18 @@ export interface OpenCounts {
   /** The number of keys with several versions, whether or not these merge automatically. */
   readonly conflicts: number;
   /**
-   * `undecided` counts the keys that are known to need a resolution. `unchecked` counts those that no owner has tried
-   * to merge yet.
+   * Of the keys with several versions, `undecided` counts those whose merge is known to leave a conflict that someone
+   * must resolve. `unchecked` counts those that no owner has tried to merge yet.
    */
   readonly undecided: number;
   readonly unchecked: number;
   readonly partial: true | undefined;
 }
 
-/** Counts the conflicts that are not postponed, in the whole cluster (I295). */
+/**
+ * Counts the keys with concurrent versions in the whole cluster, apart from those whose conflict a person has postponed
+ * (I295).
+ */
 export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
   const except = postponedKeys(keys, await unless(readNotes(keys), {}));
   const page = await keys.renewed().conflicts({ limit: 1, deletes: true, merges: false, except });
@@ -104,8 +111,9 @@ export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
 }
 
 /**
- * The value that applications get when they read these versions, which are those of a `ConflictStory`. Undefined if
- * there are fewer than two, or if they are too large to merge.
+ * The value that an application's read would return for these concurrent versions of a key, so that a person who
+ * resolves the conflict can see it. `versions` are the key's live values and the deletes that conflict with them.
+ * Undefined if there are fewer than two, or if they are too large to merge.
  */
 export async function readAsPrograms(
   keys: NodeKeys,
@@ -125,14 +133,21 @@ export function postponedKeys(keys: NodeKeys, notes: Notes): readonly KeyId[] {
 
 export interface ShownConflict {
   readonly context: Uint8Array;
-  /** Whether an undo has restored these versions. `story` then has them with their original writers and times. */
+  /**
+   * Whether all these versions were written back by the undo of a resolution. `story` then has them with their original
+   * writers and times, and not with those of the undo.
+   */
   readonly restored: boolean;
   readonly story: ConflictStory;
-  /** The key's encoded state, which the client sends back with its resolution (shown-state.ts). */
+  /**
+   * The key's encoded state. The client sends it back with its resolution, so that the node knows which versions were
+   * shown even if they have been replaced by then (shown-state.ts). It is left out if it is too large, and normally
+   * also for a key without a conflict.
+   */
   readonly state: Uint8Array | undefined;
   /**
-   * Whether these versions come from later writes that only kept the conflicting values, rather than from the writes
-   * that set them.
+   * Whether the conflict is older than these versions: a later write has left it unresolved, and copied the conflicting
+   * values into new versions. The versions' own writers and times are then those of that later write.
    */
   readonly carried: boolean;
   /**
@@ -143,9 +158,16 @@ export interface ShownConflict {
   readonly reading: ShownValue | undefined;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
-  /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
+  /**
+   * The row-by-row comparison of the versions (`MergeView`) as JSON, in which a person chooses a value for each
+   * conflicting field or run of lines. Undefined if there is none, as for binary values, so that only a whole version
+   * can be chosen.
+   */
   readonly merge: Uint8Array | undefined;
-  /** If a delete is concurrent with edits: what each edit has changed (see {@link RACED_EDITS}). */
+  /**
+   * Set if a delete is concurrent with edits: for each version, the JSON of its changes that the delete had not seen
+   * (see {@link RACED_EDITS}).
+   */
   readonly edits: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];
 }
@@ -158,11 +180,12 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
   ]);
   const story = conflictStory(name.bucket, state, keys.nowMs());
   const originals = await unless(restoredFrom(keys, name, record, story.versions), undefined);
-  // If an undo has restored all versions, they are shown with their original writers, times and reason.
+  // If the undo of a resolution has written all these versions back, they are shown as they first were: with their
+  // original writers and times, and the original cause of their conflict.
   const shown = originals === undefined ? story : storyOf(name.bucket, withWriters(originals, merging), keys.nowMs());
   const kind = contentKindOf(live(state, keys.nowMs()), keys.primitives.text);
-  // A conflict with a delete offers only whole versions to choose from. If there are several edits, none of them has
-  // the changes of all, so their merge is offered too.
+  // If a delete is among the conflicting versions, a person can choose only a whole version, and not single fields. If
+  // there are also several edits, none of them has the changes of all, so their merge is offered as a further choice.
   const offersMerge = story.reason === "delete" && story.versions.filter(({ deleted }) => !deleted).length > 1;
   return {
     // A key whose versions have all expired gets an empty context, so that a write to it counts as its first value, and
@@ -198,8 +221,9 @@ function storyOf(bucket: string, siblings: readonly Sibling[], nowMs: number): C
 }
 
 /**
- * Returns `otherwise` if the node fails to deliver `answer`. For example, a key's versions can still be shown and
- * resolved while its notes and its history cannot be read.
+ * Awaits `answer`, and returns `otherwise` if it fails with a `NodeFailure`, such as a missed quorum. This is for data
+ * that a request can do without. For example, a key's versions can still be shown while people's notes on its conflict
+ * cannot be read.
  */
 async function unless<T>(answer: Promise<T>, otherwise: T): Promise<T> {
   try {

@@ -28,14 +28,17 @@ import { identityOf, labelsOf, timestampPath, type Group, type Part, type PartVa
 import { isWoven, wovenOffers } from "./offers.js";
 import { joinedLists } from "./rules.js";
 
-/** One path of the value, with what each version, the merge and the common ancestor have there. */
+/**
+ * One path in a JSON value whose concurrent versions are being compared, with what each version, the merge and the
+ * common ancestor have there.
+ */
 interface Place {
   readonly id: string;
   readonly steps: readonly PathStep[];
   readonly rules: RulesAt;
   readonly label?: string | undefined;
   readonly values: readonly (Json | undefined)[];
-  /** The merged value at this path. If the path has a conflict, it is one of the conflicting values. */
+  /** The merged value at this path. If the path has a conflict, one of the conflicting values stands in for it. */
   readonly result: Json | undefined;
   readonly ancestor: Held | undefined;
 }
@@ -43,14 +46,17 @@ interface Place {
 export class JsonParts {
   /**
    * Whether some conflict in the rows built so far offers *woven* values: ones that combine the changes of several
-   * versions (offers.ts).
+   * versions (offers.ts). The values offered for it then differ from what the versions themselves hold.
    */
   isWoven = false;
   readonly #open = new Map<string, OpenPath>();
   readonly #openOrders = new Map<string, OpenPath>();
   /** The paths that have an unresolved conflict somewhere below them. */
   readonly #aboveOpen = new Set<string>();
-  /** For each path, the versions that are known to have changed it or something below it. */
+  /**
+   * For each path, the indexes of the versions that are known to have changed it, or something below it, since their
+   * common ancestor.
+   */
   readonly #changers = new Map<string, Set<number>>();
   readonly #ancestors = new Map<string, Held>();
   readonly #unequal = new Map<Json, Json>();
@@ -85,9 +91,10 @@ export class JsonParts {
   }
 
   /**
-   * Charges a path against the limit for the length of all paths in a view. The value's size does not bound that,
-   * because each field below a long name repeats the name in its path. Long paths cost more than their length: V8
-   * hashes very long strings by their length alone, which makes maps of them slow.
+   * Charges a JSON path against the limit for the total length of the paths that are handled while the versions are
+   * split into rows for display. The size of the versions does not bound that, because each field below a long name
+   * repeats the name in its path. Long paths cost more than their length: V8 hashes very long strings by their length
+   * alone, which makes maps of them slow.
    * @throws RangeError if the limit is exceeded
    */
   #spend({ length }: string): void {
@@ -112,8 +119,8 @@ export class JsonParts {
         rulePath !== undefined && { rulePath },
       );
     }
-    // If the writers have each created the key, every field counts as added by them. Fields on which they agree are
-    // then shown as unchanged, and not with a row each.
+    // If the key had no common earlier value, because the writers have each created it (`#isNew`), every field counts
+    // as added by them. Fields on which they agree are then shown as unchanged, and not with a row each.
     const isChanged = this.#aboveOpen.has(id) || (this.#changers.has(id) && !this.#isNew);
     if (!isChanged && values.every((value) => sameJson(value, result, this.#unequal))) {
       return Object.assign(placed, { state: "same" as const, values: [], changedBy: [], result: textOf(result) });
@@ -135,8 +142,8 @@ export class JsonParts {
   }
 
   /**
-   * Splits an object or a list into a row for each child. Undefined if the path stays one row: a scalar, or something
-   * that was added or removed as a whole.
+   * Splits an object or a list into one row of the displayed comparison for each child. Undefined if the path stays a
+   * single row, as for a scalar, an empty object, or something that was added or removed as a whole.
    */
   #group(place: Place, id: string): Pick<Group, "of" | "parts" | "order"> | undefined {
     const { steps, rules, values, result, ancestor } = place;
@@ -170,8 +177,9 @@ export class JsonParts {
   }
 
   /**
-   * The extra row that shows the order of a list's elements. Undefined if all versions have their common elements in
-   * the same order, and for a set, which has no order.
+   * The extra row of the displayed comparison that shows the order of a list's elements. `like` is the path step of any
+   * one element, and says which field identifies elements. Undefined if there is no such field, as in a set, or if the
+   * order has no conflict and each version agrees with the merged order.
    */
   #order({ values, result, ancestor }: Place, id: string, like: PathStep | undefined): Part | undefined {
     if (typeof like !== "object" || like.by === undefined) return undefined;

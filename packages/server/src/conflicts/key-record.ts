@@ -16,28 +16,30 @@ const RECORD_PREFIX = "key/";
 const RESOLUTIONS_MAX = 20;
 const LINE_BREAK = 0x0a;
 /**
- * The most bytes of state in one record or part. This leaves room in the value for the line of JSON, in which each
- * resolution repeats the key's name.
+ * The versions that a resolution has replaced are stored for undo, in a record that begins with a line of JSON. This is
+ * the most bytes of their encoded state that go into one stored value; a larger state is split into parts of this size.
+ * The rest of a value's size limit is left for that line, which lists resolutions, each with the key's name.
  */
 const PART_BYTES = 768 * 1024;
 /**
- * The marker that takes the place of the state in a record whose state is stored in parts (version 2 of the record). It
- * is not a valid state, so a release that knows only version 1 ignores the record, instead of undoing to an empty
- * state.
+ * A record for undo normally ends with the encoded state that a resolution has replaced. If that state is too large and
+ * is stored in parts under other keys, these bytes take its place (version 2 of the record's format). They are not a
+ * valid state, so a release that knows only version 1 ignores the record, instead of undoing to an empty state.
  */
 const IN_PARTS = Uint8Array.of(0xff, 2);
 
 interface Header extends Name {
-  /** The key's resolutions, newest first. */
+  /** The latest resolutions of this key's conflicts, newest first. */
   readonly resolutions: readonly Resolution[];
   /**
-   * The context with which the last resolution was written, in base64url. It covers the versions that were shown. Empty
-   * for a new key.
+   * The context with which the last resolution was written, in base64url. It covers the versions that were shown to the
+   * person or rule that resolved them, and so tells an undo which ones to restore. It covers none if the key was new.
    */
   readonly shown: string;
   /**
-   * The context with which the last resolution is undone, in base64url. It is stored when the undo begins, and is null
-   * before that.
+   * The key's context at the time when the undo of its last resolution began, in base64url; null if no undo has begun.
+   * It is stored before any version is restored, so that a retry of the undo can tell that it is one, and derives the
+   * same idempotency keys.
    */
   readonly undoneWith: string | null;
   /**
@@ -45,15 +47,19 @@ interface Header extends Name {
    * recognizes the resolution's own versions by it.
    */
   readonly leftWith?: string | undefined;
-  /** Whether the last resolution wrote a value or a delete. Missing in the records of release 0.1. */
+  /**
+   * Whether the last resolution wrote a value or a delete. Missing in the records of release 0.1. An undo needs this to
+   * tell whether a key without any version is what the resolution has left.
+   */
   readonly wrote?: "value" | "delete" | undefined;
   /**
-   * Whether the last resolution replaced all versions, and not only those that were shown, as every write does in a
-   * last-write-wins bucket.
+   * Whether the last resolution replaced all of the key's versions, even those that its context did not cover, as every
+   * write does in a last-write-wins bucket. An undo must then restore them all.
    */
   readonly replacedAll?: boolean | undefined;
   /**
-   * Set if the state is stored in parts: the ID of the resolution, which is in the parts' keys, and how many there are.
+   * Set if the state that the last resolution replaced is too large for this record, and is stored in parts under keys
+   * of their own. `id` is the resolution's ID, which is in those keys' names, and `count` is the number of parts.
    */
   readonly parts?: { readonly id: string; readonly count: number } | undefined;
 }
@@ -73,8 +79,9 @@ const headerSchema: z.ZodType<Header> = z.looseObject({
 
 export interface KeyRecord extends Header {
   /**
-   * The bytes after the line of JSON: the encoded state before the last resolution, or `IN_PARTS`. {@link stateBefore}
-   * reads it.
+   * What the stored record has after its first line, the JSON header: the key's encoded state from before its last
+   * resolution, which an undo restores. If that state is stored in parts under other keys, this is the marker
+   * `IN_PARTS`. {@link stateBefore} reads both forms.
    */
   readonly before: Uint8Array;
 }
@@ -82,13 +89,15 @@ export interface KeyRecord extends Header {
 type StoredState = Pick<KeyRecord, "before" | "parts">;
 
 /**
- * Returns the fields with which a record holds the encoded state `body`. A large state is first stored in parts, under
- * the resolution's `id`.
+ * Prepares `body`, the encoded state that a resolution is about to replace, for the key's record for undo, and returns
+ * that record's fields for it. A small state goes into the record itself. A large one is written here, in parts whose
+ * keys contain the resolution's `id`, and the fields only refer to them.
  */
 export async function storeState(keys: NodeKeys, { bucket }: Name, id: string, body: Uint8Array): Promise<StoredState> {
   if (body.length <= PART_BYTES) return { before: body };
   const parts = { id, count: Math.ceil(body.length / PART_BYTES) };
-  // Each part names its bucket in a first line, as the record does, so that it is deleted with the bucket.
+  // Each part begins with a line of JSON that names the resolved key's bucket, as the record for undo does. The
+  // replicas use it to remove the part when that bucket is deleted.
   const line = Buffer.from(`${JSON.stringify({ bucket })}\n`);
   for (const [at, place] of placesOf(parts).entries()) {
     const value = Buffer.concat([line, body.subarray(at * PART_BYTES, (at + 1) * PART_BYTES)]);
@@ -97,7 +106,10 @@ export async function storeState(keys: NodeKeys, { bucket }: Name, id: string, b
   return { before: IN_PARTS, parts };
 }
 
-/** The key's state before its last resolution; undefined if one of the stored parts is gone. */
+/**
+ * Reads the state that a key had before its last resolution, for an undo. A large state is stored in parts under
+ * several keys, and the result is undefined if one of them is gone, or if they do not form a valid state.
+ */
 export async function stateBefore(keys: NodeKeys, { before, parts }: StoredState): Promise<KeyState | undefined> {
   if (parts === undefined) return keys.stateOf(before);
   const values: Uint8Array[] = [];
@@ -110,7 +122,10 @@ export async function stateBefore(keys: NodeKeys, { before, parts }: StoredState
   return isState(keys, body) ? keys.stateOf(body) : undefined;
 }
 
-/** Deletes parts that no record needs any more. Those that cannot be deleted now expire later. */
+/**
+ * Deletes the parts in which a large state was stored for the undo of a resolution, once that is no longer needed. A
+ * state without parts needs nothing. Failures are ignored, because the parts also expire by their TTL.
+ */
 export async function dropState(keys: NodeKeys, stored: StoredState | undefined): Promise<void> {
   const places = stored?.parts === undefined ? [] : placesOf(stored.parts);
   const deleting = { value: undefined, context: new Uint8Array() };
@@ -125,7 +140,10 @@ export async function readRecord(keys: NodeKeys, name: Name): Promise<KeyRecord 
   return (await find(keys, name)).record;
 }
 
-/** Replaces the key's record by the result of `change`. */
+/**
+ * Replaces the stored record of a key's conflict resolutions by the result of `change`, and keeps only the newest
+ * resolutions in it.
+ */
 export async function changeRecord(
   keys: NodeKeys,
   name: Name,
@@ -140,8 +158,9 @@ export async function changeRecord(
 }
 
 /**
- * Deletes the key's record and the state that it keeps for undo, if `isErased` holds for the time of its last
- * resolution.
+ * Deletes the stored record of a key's conflict resolutions, with the replaced versions that it keeps for undo, but
+ * only if `isErased` holds for the time of the last resolution. So a key that was resolved again after its erasure
+ * keeps its record.
  */
 export async function dropRecord(
   keys: NodeKeys,
@@ -155,8 +174,8 @@ export async function dropRecord(
 }
 
 /**
- * The names of all keys that have a record of resolutions. This reads every record, because records are stored under
- * hashes of the names.
+ * The names of all keys for which a record of their conflict resolutions is stored. This reads every record, because
+ * records are stored under hashes of the names.
  */
 export async function* namesWithRecords(keys: NodeKeys): AsyncGenerator<Name> {
   let cursor: string | undefined;
@@ -187,8 +206,9 @@ async function find(
 }
 
 /**
- * Decodes a key's record from its stored state. If two people resolved the key at the same time, the record has
- * siblings. The one with the later resolution is used, with the resolutions of both.
+ * Decodes the record of a key's conflict resolutions from `state`, the versions under which that record is stored. If
+ * two people resolved the key at the same time, the record has siblings. The one with the later resolution is used,
+ * with the resolutions of both.
  */
 function recordIn(keys: NodeKeys, state: KeyState, name: Name): KeyRecord | undefined {
   const records = live(state, keys.nowMs()).flatMap(({ value }) => decode(keys, value) ?? []);
@@ -200,8 +220,9 @@ function recordIn(keys: NodeKeys, state: KeyState, name: Name): KeyRecord | unde
 }
 
 /**
- * Decodes a stored record. An invalid one gives undefined and counts as missing, for the reason given at `parsed` in
- * system-documents.ts.
+ * Decodes the stored record of a key's conflict resolutions. An invalid one gives undefined and counts as missing, so
+ * that it cannot block work on the key's conflicts. Clients of a cluster without tokens can overwrite such a record,
+ * and so can a faulty member.
  */
 function decode(keys: NodeKeys, value: Uint8Array): KeyRecord | undefined {
   const end = value.indexOf(LINE_BREAK);
@@ -223,8 +244,8 @@ function isState(keys: NodeKeys, body: Uint8Array): boolean {
 }
 
 /**
- * The key in the system bucket that stores a key's record. It uses a hash of the name, because the name itself may
- * already have the maximum length.
+ * The key, in the cluster's internal bucket, under which the record of the conflict resolutions of `name` is stored. It
+ * uses a hash of the name, because the name itself may already have the maximum length.
  */
 function placeOf(name: Name): Name {
   const hash = createHash("sha256").update(nameOf(name)).digest("hex");

@@ -7,8 +7,9 @@ import type { Merger } from "./merging.js";
 import { textParts } from "./text-parts.js";
 
 /**
- * Builds the view for `versions`, which must have the oldest first. Undefined unless there are several, and all are
- * JSON or text.
+ * Builds the comparison of a key's versions that the console and the command line show: a row for each field or run of
+ * lines, with each version's value and the merged one. `versions` must have the oldest first. Undefined if there are
+ * fewer than two, or if one is a delete or is not UTF-8 text.
  */
 export function mergeView(merger: Merger, versions: readonly Sibling[]): MergeView | undefined {
   const shown = versions.map(shownVersion);

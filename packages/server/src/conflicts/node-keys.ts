@@ -49,13 +49,14 @@ export interface ReadKey extends Pick<Got, "merging"> {
   /** The versions, without expired ones but with deletes. */
   readonly state: KeyState;
   readonly body: Uint8Array;
-  /** The causal context that covers everything in `state`; empty for a key that was never written. */
+  /** The causal context that covers everything in `state`, with which a write replaces those versions. */
   readonly context: Uint8Array;
 }
 
 /**
- * Identifies one save of a document, so that it applies only once. `readName` is the random name of the read that the
- * save is based on (decision 109), and `caller` is the name of the sender's token.
+ * Identifies one save of a document (the write of an edited copy that was read earlier), so that it applies only once
+ * if it is sent again. `readName` is the random name of the read that the save is based on (decision 109), and `caller`
+ * is the name of the sender's token.
  */
 export interface Saver {
   readonly readName: string;
@@ -77,9 +78,15 @@ export interface KeyWrite {
   readonly writer?: string | undefined;
   /** The write's idempotency key, so that repeating it has no further effect. */
   readonly operation?: string;
-  /** For the save of a document: identifies the write instead of `operation`. */
+  /**
+   * Set if this write is the save of a document, which stores an edited copy that was read earlier. The write's
+   * idempotency key is then derived from it, and `operation` is not used.
+   */
   readonly saver?: Saver | undefined;
-  /** This is the first attempt, so the owners need not search for an earlier one. */
+  /**
+   * Set if no write with the idempotency key `operation` was sent before, so that the owners need not search for an
+   * earlier attempt.
+   */
   readonly isFirst?: boolean;
   /**
    * Says that the value has been checked to be a valid item of the DynamoDB table that the bucket holds. Such a bucket
@@ -121,14 +128,17 @@ export class NodeKeys {
   }
 
   /**
-   * A copy of this object whose timeout starts anew. Work that grows with the size of a conflict takes one for each
-   * step, and so does work that must not stop half done.
+   * A copy of this object with a new deadline, one full timeout from now. All calls through one object share its
+   * deadline. So work takes a copy for each step if its duration grows with the data, or if it must not stop half done.
    */
   renewed(): NodeKeys {
     return new NodeKeys(this.#options);
   }
 
-  /** Whether a write replaces all versions of a key in this bucket, also those that its context does not cover. */
+  /**
+   * Whether the bucket is last-write-wins, so that a write replaces all versions of a key, even those that its context
+   * does not cover.
+   */
   keepsLastWrite(bucket: string): boolean {
     return this.#options.node.bucketConfig(bucket).conflicts === "lww";
   }
@@ -146,8 +156,8 @@ export class NodeKeys {
   }
 
   /**
-   * Like {@link compute}, for results that are optional: gives undefined instead of an error if the values are too
-   * large.
+   * Runs a computation like {@link compute}, for a result that the caller can do without. If it fails with `too-large`,
+   * the result is undefined instead of an error.
    */
   computeIfPossible<Input, Result>(computation: Computation<Input, Result>, input: Input): Promise<Result | undefined> {
     return this.compute(computation, input).catch((error: unknown) => {
@@ -259,8 +269,9 @@ export class NodeKeys {
   }
 
   /**
-   * Runs follow-up work for a write that has succeeded, whose request must not fail because of it. If the work fails,
-   * this logs the warning `lack`, which says what is missing now, and returns undefined.
+   * Runs follow-up work for a write that has succeeded, whose request must not fail because of it. The work gets a new
+   * timeout. If it fails with a `NodeFailure`, this logs the warning `lack`, which says what is missing as a result,
+   * and returns undefined.
    */
   async afterwards<T>(lack: string, work: (keys: NodeKeys) => Promise<T>): Promise<T | undefined> {
     try {

@@ -13,7 +13,10 @@ export interface Assigned {
 }
 
 export interface Note {
-  /** The conflict is postponed until this time, in milliseconds since the epoch. */
+  /**
+   * Until this time, in milliseconds since the epoch, the conflict is left out of the list of open conflicts. Null if
+   * nobody has postponed it.
+   */
   readonly postponed: number | null;
   readonly assigned: Assigned | null;
   readonly by: string | null;
@@ -21,18 +24,22 @@ export interface Note {
   readonly at: number;
 }
 
-/** All notes, by the string that {@link nameOf} gives for their key. */
+/**
+ * People's notes on conflicts, which postpone one or assign it to someone. Each is stored under the string that
+ * {@link nameOf} gives for the conflict's key.
+ */
 export type Notes = Readonly<Record<string, Note>>;
 
 const NAME = "notes";
 export const NOTES_MAX = 1_000;
 /**
- * For how long a deleted note stays as an empty one (a tombstone), so that merging with an older sibling of the
- * document does not bring it back.
+ * People's notes on conflicts are all stored in one document. This is how long a deleted note stays in it as an empty
+ * one (a tombstone), so that merging with an older sibling of the document does not bring it back.
  */
 const REMOVED_MS = 24 * 3_600_000;
 /**
- * A note is dropped after this time. An application may have resolved its conflict, and that does not remove the note.
+ * A person's note on a conflict (which postpones or assigns it) is dropped once it is this old, when the notes are next
+ * changed. Otherwise notes would pile up, because one stays when an application resolves its conflict.
  */
 const NOTE_MS = 90 * 24 * 3_600_000;
 
@@ -59,7 +66,10 @@ const notesKind: DocumentKind<Notes> = {
 
 const itemName = z.tuple([z.string(), z.string()]);
 
-/** The reverse of {@link nameOf}; undefined if the text names no key. */
+/**
+ * Parses a string that {@link nameOf} has made back into a bucket, a key and perhaps a sort key. Undefined if these are
+ * not valid names.
+ */
 export function namedBy(text: string): Name | undefined {
   const end = text.search(/[ /]/);
   const bucket = text.slice(0, Math.max(0, end));
@@ -69,7 +79,10 @@ export function namedBy(text: string): Name | undefined {
   return problem === undefined ? { bucket, key, sort } : undefined;
 }
 
-/** Orders notes by time, and those of the same millisecond by content. */
+/**
+ * A string by which two notes on the same conflict are compared, to keep the later one. Notes of the same millisecond
+ * are ordered by content, so that all nodes keep the same.
+ */
 function orderOf(note: Note): string {
   return `${String(note.at).padStart(16, "0")} ${JSON.stringify(note)}`;
 }
@@ -83,8 +96,8 @@ export async function readNotes(keys: NodeKeys): Promise<Notes> {
 }
 
 /**
- * Stores a key's note, or removes it if `note` is empty. Returns false, and stores nothing, if there are too many notes
- * already.
+ * Stores a person's note on a key's conflict, or removes the key's note if `note` neither postpones nor assigns it.
+ * Returns false, and stores nothing, if the one document that holds all notes has no room for it.
  */
 export async function setNote(keys: NodeKeys, name: Name, note: Note): Promise<boolean> {
   let isTaken = true;
@@ -94,7 +107,8 @@ export async function setNote(keys: NodeKeys, name: Name, note: Note): Promise<b
       const kept = Object.entries(notes).filter(([, each]) => isKept(each, note.at));
       const others = kept.filter(([each]) => each !== nameOf(name));
       const changed = Object.fromEntries([...others, [nameOf(name), note]]);
-      // The document must also fit into one value, which with long key names allows fewer than `NOTES_MAX` notes.
+      // The document with all notes must also fit into the size limit of one stored value, which with long key names
+      // allows fewer than `NOTES_MAX` notes.
       const fits = others.length < NOTES_MAX && Buffer.byteLength(JSON.stringify(changed)) <= limits.valueBytesMax;
       isTaken = isEmptyNote(note) || fits;
       const isNew = !isEmptyNote(note) || others.length < kept.length;

@@ -4,18 +4,22 @@ import { isJsonList, isJsonObject, sameJson, type Json, type OpenPath } from "@k
 type Values = readonly (Json | undefined)[];
 
 /**
- * Whether the conflicting values are *woven*: they differ from what their versions hold, because the merge has added
- * the non-conflicting changes of other versions. That can happen in lists, texts and sums. `values` has each version's
- * own value at the path.
+ * Whether the conflicting values at a path are *woven*: they differ from what their versions hold, because the merge
+ * has added the non-conflicting changes of other versions. That can happen in lists, texts and sums. `values` has each
+ * version's own value at the path.
  */
 export function isWoven({ candidates }: OpenPath, values: Values): boolean {
   return candidates.some(({ value, versions }) => versions.some((at) => !sameJson(value, values[at])));
 }
 
 /**
- * For each version, the conflicting value that it offers. A version that is not part of the conflict offers the newest
- * conflicting value of its own JSON type, because its own value lacks the changes of others. Matching the type ensures
- * that an edit which was merged with another is not shown as a removal.
+ * For each version, the value that a person gets at a conflicting path by choosing that version. This is for
+ * conflicting values into which the merge has already blended the non-conflicting changes of other versions. `values`
+ * has each version's own value at the path.
+ *
+ * A version that is not part of the conflict cannot offer its own value, which lacks those changes. It offers the
+ * newest conflicting value of its own JSON type, or else the newest of all. Matching the type ensures that an edit
+ * which was merged with another is not shown as a removal.
  */
 export function wovenOffers({ candidates }: OpenPath, values: Values): Values {
   return values.map((own, at) => {

@@ -15,7 +15,10 @@ export class UnknownVersion extends Error {
   override readonly name = "UnknownVersion";
 }
 
-/** The key's past values, newest first, without its current ones. */
+/**
+ * The values in the key's history that it no longer has, newest first: those that were overwritten under
+ * last-write-wins, or discarded when a conflict was resolved.
+ */
 export async function listOverwritten(keys: NodeKeys, name: Name): Promise<readonly PastVersion[]> {
   const { id } = keys.keyOf(name);
   const [versions, { state }] = await Promise.all([
@@ -27,8 +30,9 @@ export async function listOverwritten(keys: NodeKeys, name: Name): Promise<reado
 }
 
 /**
- * Restores the past value that the key's history lists under `dot`. An overwritten value replaces the versions that
- * `context` covers, or without a context the current ones. A discarded conflicting value returns to its path.
+ * Restores the past value that the key's history lists under `dot`. If that was a whole value, which a write has
+ * overwritten, it replaces the versions that `context` covers, or without a context the current ones. If it was a
+ * conflicting value that was discarded at one path of a document, only that path is set, and `context` is not used.
  */
 export async function restoreVersion(
   keys: NodeKeys,
@@ -51,7 +55,8 @@ export async function restoreVersion(
 }
 
 /**
- * Restores a discarded conflicting value as an edit of the current document, which changes only that value's path
+ * Brings back a value that was discarded when a conflict at one path of a document was resolved. It is written as an
+ * edit of the current document, which changes only that path, and recreates the objects around it if they were removed
  * (I925).
  */
 async function restoreCandidate(
@@ -66,7 +71,7 @@ async function restoreCandidate(
   const versions = isGone ? [] : versionsOf(state);
   const restored = await keys.compute(RESTORE_DISCARD, { versions, rules: keys.rulesOf(name.bucket), discard });
   const isDocument = keys.tableOf(name.bucket) === undefined;
-  // An item of a table can only be written as a whole, which would silently resolve its other conflicts too.
+  // An item of a DynamoDB table can only be written as a whole, which would silently resolve its other conflicts too.
   const [open] = restored.otherQuestions;
   if (!isDocument && open !== undefined) {
     const detail = `the item has an unresolved conflict at ${JSON.stringify(open)}: resolve that first`;

@@ -5,7 +5,10 @@
 import { printJson, type Held, type Sibling } from "@kvorum/core";
 import type { Merger } from "./merging.js";
 
-/** One changed path. Its values are JSON text, even if the key holds plain text, and null if the path has no value. */
+/**
+ * One path that an edit has changed concurrently with a delete of the key. Its values are JSON text, even if the key
+ * holds plain text, and null if the path has no value.
+ */
 export interface Change {
   readonly path: string;
   readonly value: string | null;
@@ -13,7 +16,10 @@ export interface Change {
   readonly before?: string | null;
 }
 
-/** The changes of each version, in the order of `versions`; undefined for a delete. */
+/**
+ * For a key that was deleted and edited concurrently: the paths that each version has changed without the deletes
+ * having seen it, in the order of `versions`. An element is undefined for a delete.
+ */
 export function racedEdits(merger: Merger, versions: readonly Sibling[]): (Change[] | undefined)[] {
   const deletes = versions.filter(({ deleted }) => deleted);
   const textOf = ({ value }: Held): string | null => (value === undefined ? null : printJson(value));

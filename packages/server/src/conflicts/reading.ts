@@ -8,8 +8,9 @@ import { merged } from "../dynamodb/model/items/merging.js";
 
 export interface ShownValue {
   /**
-   * Undefined if applications get no single value: they must choose among the versions, or a delete hides the item of a
-   * table.
+   * The value that an application's read returns for the key's concurrent versions. Undefined if there is no single
+   * one: the application must choose among the versions, or the key is an item of a DynamoDB table whose newest version
+   * is a delete.
    */
   readonly value: Uint8Array | undefined;
   readonly contentType: string;
@@ -22,7 +23,7 @@ export interface ShownValue {
 }
 
 export interface ReadVersions {
-  /** The versions of a `ConflictStory`, of which at least one has a value. */
+  /** The key's live values and the deletes that conflict with them, oldest first. At least one is a value. */
   readonly versions: readonly Sibling[];
   readonly rules: MergeRules;
   readonly isItem: boolean;

@@ -13,8 +13,9 @@ export interface ReasonText {
 }
 
 /**
- * `parties` names who set the conflicting values of each version, and is undefined if that is not known. `isCarried`
- * says that the versions come from later writes, which only kept those values.
+ * Explains in plain words why a key has several versions. `parties` names, for each version, the writers who set its
+ * conflicting values, and is undefined if that is not known. `isCarried` says that the conflict is older than the
+ * versions: later writes have left it unresolved, and copied its values into them.
  */
 export function reasonText(story: ConflictStory, parties?: Parties, isCarried = false): ReasonText {
   const { versions } = story;
@@ -26,8 +27,9 @@ export function reasonText(story: ConflictStory, parties?: Parties, isCarried = 
 }
 
 /**
- * The explanation for versions that only carry older conflicting values. Their own clocks and writers belong to later
- * writes, and not to those that conflicted, so the text names only the `parties`.
+ * The explanation for a conflict that is older than the key's versions, because later writes have left it unresolved
+ * and copied its values. The versions' clocks and writers belong to those later writes. So the text names only the
+ * `parties`: for each version, the writers who first set its conflicting values.
  */
 function passedOnText({ versions, reason }: ConflictStory, parties: Parties | undefined): ReasonText {
   const who = (deleted: boolean): string => {
@@ -73,11 +75,11 @@ function summaryOf({ versions, reason, bases }: ConflictStory): string {
 }
 
 /**
- * A sentence about how far apart two versions were written. It is empty for more than two, whose times are shown next
- * to them instead.
+ * A sentence about how far apart in time a key's two conflicting versions were written. It is empty for more than two,
+ * because the display has each version's time next to it anyway.
  */
 function detailOf(versions: readonly Sibling[]): string {
-  // The versions are sorted by time again, because the story lists an expiry first even if it came later.
+  // The versions are sorted by timestamp here, because the caller's order lists an expiry first even if it came later.
   const [first, second] = versions.toSorted((a, b) => a.stamp - b.stamp);
   if (first === undefined || second === undefined || versions.length > 2) return "";
   const name = (version: Sibling): string => nameOf(versions, versions.indexOf(version));

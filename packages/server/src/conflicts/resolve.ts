@@ -42,20 +42,25 @@ export interface Decision {
    * failed.
    */
   readonly id?: string;
-  /** The context of the versions that were shown; empty for a key that was never written. */
+  /**
+   * The causal context of the read on which the resolution is based. The versions that it covers are the ones being
+   * resolved. Empty if that read found no key.
+   */
   readonly context: Uint8Array;
   /**
-   * The encoded state that was read with the context (shown-state.ts). It supplies the versions that were shown, even
-   * if they have been replaced since.
+   * The key's encoded state, as the client got it together with `context` (shown-state.ts). It supplies the versions
+   * that the person has seen, even if other writes have replaced them since. Without it, they are taken from the key's
+   * current state.
    */
   readonly state?: Uint8Array | undefined;
   /**
-   * Whether the value is an edit of a document. Conflicts at the paths that it does not change then stay unresolved.
+   * Whether the value is written as an edit of a document, so that conflicts at the paths that it does not change stay
+   * unresolved. Otherwise it resolves all conflicts among the versions that `context` covers.
    */
   readonly isDocument?: boolean | undefined;
   /**
-   * Set for the save of a document, which may have been sent before. It identifies the write, so that a resend with the
-   * same `id` has no further effect.
+   * Set if this is the save of an edited document, which a client may send more than once. The write's idempotency key
+   * is derived from it, so that a resend with the same `id` has no further effect.
    */
   readonly saver?: Saver | undefined;
   /**
@@ -68,20 +73,34 @@ export interface Decision {
     | (EncodedValue & { readonly contentType?: string | undefined; readonly expires?: number | null | undefined });
   readonly how: string;
   readonly by: string | undefined;
-  /** Set if this resolution is part of one rule's run over many keys. */
+  /**
+   * Set if a rule (such as `newest`) made this resolution while it was run over many keys. `id` identifies that run.
+   */
   readonly batch?: { readonly id: string; readonly rule: Rule };
 }
 
 export interface Resolved {
   readonly resolution: Resolution;
   readonly context: Uint8Array;
-  /** The number of versions now: 1, unless the key was written in the meantime. */
+  /**
+   * The number of values that the key has after the resolution. It is normally 1, or 0 after a delete. It is higher if
+   * there was a concurrent write, or if the edit of a document has left conflicts.
+   */
   readonly siblings: number;
-  /** The number of versions that were not shown, and remain. */
+  /**
+   * The number of values that the key has besides the resolution's own. They come from writes that the resolution's
+   * context did not cover.
+   */
   readonly newer: number;
-  /** The number of versions that were not shown, and that the write has replaced in a last-write-wins bucket. */
+  /**
+   * The number of values that the resolution's context did not cover, but that it has replaced anyway, because the
+   * bucket is last-write-wins. 0 in other buckets.
+   */
   readonly overwritten: number;
-  /** The number of conflicts that the key still has, as `ShownValue` counts them. Undefined if that is not known. */
+  /**
+   * The number of conflicts that the key still has after the resolution: one for each conflicting path, or one if only
+   * a whole version can be chosen. Undefined if that could not be computed.
+   */
   readonly questions: number | undefined;
 }
 
@@ -97,8 +116,9 @@ export class Unmerged extends Error {
 export async function resolve(keys: NodeKeys, name: Name, decision: Decision): Promise<Resolved> {
   const { how, by, batch, saver } = decision;
   const table = keys.tableOf(name.bucket);
-  // An empty context means that the key was shown as missing. It is replaced by the context of a read that found
-  // nothing, because a document's write without a context would overwrite a value that was created since (I1130).
+  // An empty context means that the client's read found no key. Except in a DynamoDB table, it is replaced by the
+  // context of a read that found nothing, because a document's write without a context would overwrite a value that was
+  // created since (I1130).
   const isNew = decision.context.length === 0 && table === undefined;
   const seen = isNew ? keys.node.contextOfNothing(keys.keyOf(name).id) : decision.context;
   if (keys.node.bucketConfig(name.bucket).consistency === "consistent")
@@ -121,8 +141,9 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   const changes = isDocument ? undefined : await changesOf(keys, name.bucket, read, write);
   const document = isDocument ? ({ action: "put", read: returnable(state ?? found.body) } as const) : undefined;
   const first = saver && (await unharmed(readRecord(keys, name)))?.resolutions.find(({ id }) => id === decision.id);
-  // This save was sent before. Its record for undo is left as the first attempt stored it, because only that has the
-  // state from before the save.
+  // The key's recorded resolutions already have this ID, so the client has sent this save of a document before. The
+  // write is repeated, and its idempotency key keeps it from applying twice. The data for undo is left as the first
+  // attempt stored it, because only that has the state from before the save.
   if (first !== undefined)
     return repeated(keys, name, first, await keys.write(name, { ...write, document, writer: by, saver }));
   const replacedAll = keys.keepsLastWrite(name.bucket);
@@ -194,7 +215,10 @@ export async function resolve(keys: NodeKeys, name: Name, decision: Decision): P
   return { resolution, context, siblings, newer, overwritten, questions };
 }
 
-/** Whether the key was written or deleted after the read that gave `context`. */
+/**
+ * Whether the key has a version, a value or a delete, that the read which gave `context` had not seen. If that read
+ * found no key, only values count.
+ */
 function isWrittenSince(keys: NodeKeys, { siblings }: KeyState, context: Uint8Array): boolean {
   if (context.length === 0 || isTokenOfNothing(context)) return siblings.some(({ deleted }) => !deleted);
   const seen = peekContext(keys.primitives.text, context)?.vector;
@@ -220,8 +244,9 @@ async function questionsIn(keys: NodeKeys, { bucket }: Name, state: KeyState): P
 type Chosen = Exclude<Decision["result"], { merge: Way }>;
 
 /**
- * Applies a rule to `values`, the key's versions that are not deletes, oldest first. A table's item that a delete in
- * `state` hides is left unresolved: a rule chooses only among values, and so would bring the item back.
+ * Computes what the rule `way` (such as `newest`) would write to resolve a conflict among `values`, the key's versions
+ * that are not deletes, oldest first. An item of a DynamoDB table whose newest version in `state` is a delete counts as
+ * deleted, and is left unresolved: a rule chooses only among values, and so would bring the item back.
  */
 export async function decideByRule(
   keys: NodeKeys,
@@ -247,9 +272,10 @@ async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Pr
 }
 
 /**
- * Adds to `shown` the versions that the context covers and that have expired since. The chosen value may be one of
- * them, and must then not be written as if it had no expiry (I551).
- * @throws NodeFailure if the shown versions have been removed
+ * Adds to `shown`, the key's unexpired versions that `context` covers, those that it covers and that have expired since
+ * the person read them. The value that the person chose may be one of these, and must then not be written as if it had
+ * no expiry (I551).
+ * @throws NodeFailure if versions that the person read are no longer stored, so that their expiry is not known
  */
 async function withExpired(
   keys: NodeKeys,
@@ -276,9 +302,10 @@ function refusal(detail: string): NodeFailure {
 }
 
 /**
- * Turns the chosen result into a write.
- * @throws NodeFailure if that would remove more than was chosen: a delete without a context, or a value that has
- * already expired
+ * Turns the result that was chosen for a conflict into a write. A content type or expiry that it lacks is taken from
+ * `shown`, the versions being resolved.
+ * @throws NodeFailure if the expiry is invalid, or if the write would remove more than was chosen: a delete without a
+ * context, or a value that has already expired
  */
 function writeOf(
   keys: NodeKeys,
@@ -304,8 +331,8 @@ function writeOf(
 }
 
 /**
- * Stores `decided` as the key's record, with `entry` as its newest resolution and those of the previous record after
- * it. Returns the stored entry and the previous record.
+ * Stores `decided`, the data for undoing a new resolution, as the record of the key's resolutions, with `entry` as its
+ * newest resolution and those of the previous record after it. Returns the stored entry and the previous record.
  */
 async function record(
   keys: NodeKeys,
@@ -326,9 +353,10 @@ async function record(
 }
 
 /**
- * Computes the change record for a resolution's value, in which each choice for a conflict counts as a new change
- * (I297). Undefined if a version that the context covers has been replaced since, because a record without its changes
- * would be wrong.
+ * Computes the change record for the value that resolves a conflict, in which each choice among conflicting values
+ * counts as a new change (I297). Undefined where none is needed, as for a delete or under last-write-wins, and if the
+ * values are too large. It is also undefined if `state` lacks a version that the context covers, because a record
+ * without that version's changes would be wrong.
  */
 async function changesOf(
   keys: NodeKeys,

@@ -15,13 +15,16 @@ export type Way = Rule | "prefer-newest";
 
 export interface Undecided {
   readonly why: string;
-  /** The first few paths that still have a conflict. Empty if the versions can only be compared as a whole. */
+  /**
+   * The paths that still have a conflict, up to a limit. The path "" stands for the whole value. The list is empty if
+   * the versions could not be merged at all, as with binary values.
+   */
   readonly open: readonly Pick<OpenPath, "path" | "kind">[];
 }
 
 /**
- * How each rule chooses among the conflicting `values` of a path, which have the oldest first. Undefined leaves the
- * conflict unresolved.
+ * How a rule for resolving conflicts chooses among the conflicting `values` of one path, which have the oldest first. A
+ * result of undefined leaves the conflict unresolved. The rules that are missing here make no choice for single paths.
  */
 const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | undefined>>> = {
   union: joinedLists,
@@ -31,26 +34,28 @@ const answers: Readonly<Partial<Record<Way, (values: readonly Json[]) => Json | 
 };
 
 /**
- * Returns what the rule `way` would write, or why it cannot resolve the conflict. `versions` has the oldest first, and
- * no deletes.
+ * Returns what the rule `way` (such as `newest` or `union`) would write to resolve the conflict among `versions`, or
+ * why it cannot resolve it. `versions` has the oldest first, and no deletes.
  */
 export function decide(merger: Merger, way: Way, versions: readonly Sibling[]): WriteBack | Undecided {
   const shown = versions.map(shownVersion);
   const last = versions.length - 1;
   if (way === "newest") return writeBack(shown, { kind: "take", from: last });
   const parsed = shown.map(({ value, encoding }) => (encoding === "utf8" ? parseJson(value) : NO_TEXT));
-  // The first merge leaves a conflict about the whole value unresolved. The value may be a text, and choosing one
-  // version of it would lose the others' changes. Only if all versions parse as JSON does a second merge resolve it.
+  // The first merge applies the rule only below the root, and leaves a conflict about the whole value (the path "")
+  // unresolved. The value may be a text, and choosing one version of it would lose the others' changes. Only if all
+  // versions parse as JSON does a second merge resolve it.
   let merge = merger.merge(versions, (open) => (open.path === "" ? undefined : answer(way, open)));
   if (merge.open.some(({ path }) => path === "") && parsed.every(({ ok }) => ok)) {
-    // Scripts also store JSON under other content types. Such versions are merged as JSON here, without their change
-    // records, which describe lines of text.
+    // Applications may store JSON under another content type, so that it was merged as text. Such versions are merged
+    // as JSON here, without their change records, which describe lines of text.
     merge = merger.merge(merge.kind === "json" ? versions : versions.map(asJson), (open) => answer(way, open));
   }
   if (merge.bytes === undefined) return undecided(merge, parsed.find((each) => !each.ok)?.reason);
   const result = valueDocument(merge.bytes);
   if (merge.kind !== "json") return writeBack(shown, { kind: "value", ...result });
-  // If the result of `higher` equals one of the versions, that version is taken as it is.
+  // The rule `higher` takes the larger of conflicting numbers. If its result equals one of the versions, that version
+  // is written as it is, and not as newly printed JSON.
   const from = way === "higher" ? parsed.findLastIndex((each) => each.ok && sameJson(each.value, merge.value)) : -1;
   return writeBack(shown, from === -1 ? { kind: "merge", from: last, text: result.value } : { kind: "take", from });
 }
@@ -74,7 +79,10 @@ function answer(way: Way, { kind, candidates, order }: OpenPath): Held | undefin
   return value === undefined ? undefined : { value };
 }
 
-/** The first list, followed by the elements that only the later ones have. Undefined unless all are lists. */
+/**
+ * The first list, followed by the elements that only the later ones have. This is how the rule `union` resolves a
+ * conflict. Undefined unless there are at least two values, and all are lists.
+ */
 export function joinedLists(values: readonly Json[]): Json | undefined {
   if (values.length < 2 || !values.every(isJsonList)) return undefined;
   const known = new Set<string>();

@@ -13,8 +13,9 @@ export function returnable(body: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * Decodes the state that a client has sent back.
- * @throws NodeFailure unless `body` is a state that `context` covers
+ * Decodes a key's state that a client was given with a conflict, and has sent back with its resolution to show which
+ * versions the person saw.
+ * @throws NodeFailure unless `body` is a state with at least one version, and `context` covers all of them
  */
 export function returnedState(keys: NodeKeys, body: Uint8Array, context: Uint8Array): KeyState {
   try {

@@ -8,9 +8,15 @@ import type { Name, NodeKeys } from "./node-keys.js";
 
 export interface DocumentKind<T> {
   readonly empty: T;
-  /** The schema should accept unknown fields, which later releases may add. */
+  /**
+   * Validates a stored document; one that fails counts as missing. The schema should accept unknown fields, which later
+   * releases may add.
+   */
   readonly schema: z.ZodType<T>;
-  /** Must be commutative, associative and idempotent, because siblings are merged in any order. */
+  /**
+   * Combines two versions of the document that nodes have written concurrently. It must be commutative, associative and
+   * idempotent, because siblings are merged in any order.
+   */
   merge(a: T, b: T): T;
 }
 
@@ -28,9 +34,10 @@ export async function readDocument<T>(keys: NodeKeys, name: string, kind: Docume
 }
 
 /**
- * Parses a stored document, and returns it in a list of one; undefined if it is invalid, so that it counts as missing.
- * A bad document must not break the inbox: clients of a cluster without tokens can overwrite these documents, and so
- * can a faulty member in any cluster.
+ * Parses one of the JSON documents that the nodes store about conflicts, such as the history of resolutions. Returns it
+ * in a list of one, or undefined if it is invalid, so that it counts as missing. A bad document must not break the work
+ * on conflicts: clients of a cluster without tokens can overwrite these documents, and so can a faulty member in any
+ * cluster.
  */
 export function parsed<T>(schema: z.ZodType<T>, value: Uint8Array): [T] | undefined {
   try {
@@ -40,7 +47,10 @@ export function parsed<T>(schema: z.ZodType<T>, value: Uint8Array): [T] | undefi
   }
 }
 
-/** Replaces a document by the result of `change.to`. With a `ttlSeconds` of 0, it never expires. */
+/**
+ * Reads one of the nodes' internal JSON documents, and replaces it by the result of `change.to`. Nothing is written if
+ * that returns its argument. With a `ttlSeconds` of 0, the document never expires.
+ */
 export async function changeDocument<T>(
   keys: NodeKeys,
   name: string,

@@ -24,8 +24,9 @@ export interface TableName {
 }
 
 /**
- * The table's name and the key values for a stored item. Undefined if the bucket holds no table, or if the stored name
- * is not valid for the table's key.
+ * Turns the encoded key and sort key under which an item of a DynamoDB table is stored into what people know it by: the
+ * table's name and the values of its key attributes. Undefined if `table` is, or if the encoded names do not fit the
+ * table's key types.
  */
 export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<Name, "bucket">): TableName | undefined {
   if (table === undefined) return undefined;
@@ -40,9 +41,9 @@ export function tableNameOf(table: Table | undefined, { key, sort = "" }: Omit<N
 }
 
 /**
- * Checks that a resolution's value is a valid item with an unchanged key, and returns the write in the form that the
- * table stores (I407).
- * @throws NodeFailure if SDKs could not read the result
+ * Checks that the value which resolves a conflict in a DynamoDB table is a valid item with an unchanged key, and
+ * returns the write in the form that the table stores (I407). `shown` are the versions being resolved.
+ * @throws NodeFailure if the value is no valid item of this table, or has another key
  */
 export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: readonly Sibling[]): KeyWrite {
   if (write.value === undefined) return { ...write, isOfTable: true };
@@ -68,7 +69,10 @@ export function asItemWrite(table: Table, name: Name, write: KeyWrite, shown: re
   return { value, contentType: ITEM_TYPE, context: write.context, ttlSeconds: 0, isOfTable: true };
 }
 
-/** Why this JSON is not a valid DynamoDB item for any table; undefined if it is one. */
+/**
+ * Says why this JSON is not a valid DynamoDB item, by the rules that hold in every table. Undefined if it is valid. The
+ * item's key and size are not checked.
+ */
 export function attributesProblem(json: string): string | undefined {
   try {
     canonicalItemBytes(Buffer.from(json));
@@ -86,8 +90,9 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * The attributes of `item` whose values none of the versions has. Only these are checked against the indexes, because
- * an existing value may be older than an index whose key type it does not fit.
+ * The attributes of `item`, which resolves a conflict, whose values none of the conflicting `versions` has. Only these
+ * are checked against the key types of the table's indexes, because an existing value may be older than an index whose
+ * key type it does not fit.
  */
 function newIn(item: Item, versions: readonly Sibling[]): Item {
   const known = versions.filter(({ deleted }) => !deleted).map(({ value }) => decodeItem(value));

@@ -10,8 +10,10 @@ import { isWoven, wovenOffers } from "./offers.js";
 type Judged = Omit<Part, "id" | "name" | "values"> & Partial<Pick<Part, "values">>;
 
 /**
- * Splits the merge of `texts`, whose common ancestor is `old` if that is known. `rule` is the merge rule for the whole
- * value. In the result, `woven` says that the offered texts combine lines of several versions (offers.ts).
+ * Splits the merge of `texts` into runs of lines, each of which is a row in the comparison that a person sees. `old` is
+ * their common ancestor, if that is known, and `rule` is the bucket's merge rule for the whole value. In the result,
+ * `woven` says that the texts among which the person chooses are not the versions' own, but already include the
+ * non-conflicting lines of the others (offers.ts).
  */
 export function textParts(
   merge: Merge,
@@ -31,8 +33,9 @@ function withPlainCandidates(open: OpenPath): OpenPath {
 }
 
 /**
- * The rows for a conflict whose offered texts combine lines of several versions. The lines in which those texts differ
- * are the conflicts. All other lines are shown as the merge has made them.
+ * Builds the rows of the displayed comparison for a conflict between texts, if the conflicting texts already include
+ * the non-conflicting changes of all versions. `texts` are the versions' own, and `old` is their common ancestor. The
+ * lines in which the conflicting texts differ are shown as conflicts, and all others as merged or unchanged.
  */
 function amongOffers(open: OpenPath, texts: readonly string[], old: string | undefined): Group {
   const offers = wovenOffers(open, texts) as readonly string[];
@@ -49,8 +52,9 @@ function amongOffers(open: OpenPath, texts: readonly string[], old: string | und
 }
 
 /**
- * The rows from comparing the versions' own texts. This is for a merge without a conflict, and for a conflict whose
- * choices are the unchanged versions.
+ * Builds the rows of the displayed comparison from `texts`, the versions' own texts, whose common ancestor is `old` if
+ * that is known. This is for a merge without a conflict, and for a conflict in which a person chooses among those texts
+ * as they are, with no lines of other versions merged in.
  */
 function compared(merge: Merge, texts: readonly string[], old: string | undefined, rule?: string): Group {
   const [open] = merge.open;
@@ -80,7 +84,8 @@ function threeWays({ ancestor, texts, merged }: TextHunk): Judged {
 }
 
 /**
- * Turns the hunks of a comparison into rows. Their line numbers refer to the base text, with which the others were
+ * Turns the hunks of a diff into the rows that a person sees. `judge` says how a hunk in which the texts differ is
+ * shown, such as merged or conflicting. The rows' line numbers refer to the base text, with which the others were
  * compared.
  */
 function groupOf(hunks: readonly TextHunk[], judge: (hunk: TextHunk) => Judged): Group {

@@ -20,7 +20,10 @@ import { remember } from "./history.js";
 import { changeRecord, readRecord, stateBefore, type KeyRecord } from "./key-record.js";
 import type { Name, NodeKeys } from "./node-keys.js";
 
-/** Thrown if an undo is refused, because the key was changed or resolved again after the resolution. */
+/**
+ * Thrown if the undo of a conflict's resolution is refused because something has changed since. For example, the key
+ * was written or resolved again, or the versions to restore have expired.
+ */
 export class ChangedSince extends Error {
   override readonly name = "ChangedSince";
 }
@@ -34,8 +37,9 @@ const WAS_CONCURRENT = "it was concurrent with another write, which an undo woul
 const TRIES_MAX = 3;
 
 /**
- * Restores the versions that a resolution replaced in one write, each with its type, expiry and history, and returns
- * the number of values. Repeating it has no further effect.
+ * Undoes the conflict resolution `id`. It restores the versions that the resolution replaced, in one write, each with
+ * its content type, expiry and change record. Versions that have expired since are left out. Returns how many of the
+ * restored versions are values, and not deletes. Repeating the undo has no further effect.
  */
 export async function undo(keys: NodeKeys, name: Name, id: string, by: string | undefined): Promise<number> {
   for (let tries = 1; ; tries++) {
@@ -73,8 +77,8 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
   // `wrote`. That release set the mark before it restored the versions, so its undo may be unfinished.
   if (resolution.undone !== null && known.wrote !== undefined) return values;
 
-  // The undo's context is stored before the versions are written. It shows a retry that the undo has begun, and lets
-  // every attempt derive the same operation IDs for the restored versions.
+  // The context that the undo's first attempt has read is stored before the versions are written. From it, a retry
+  // learns that the undo has begun, and derives the same idempotency keys for the restored versions.
   const undoneWith = known.undoneWith ?? (Buffer.from(context).toString("base64url") || known.shown);
   if (known.undoneWith === null) {
     const begin = (now = known): KeyRecord => {
@@ -109,8 +113,9 @@ async function undoAsRead(keys: NodeKeys, name: Name, id: string, by: string | u
 }
 
 /**
- * The idempotency keys of an undo's versions: two for each. The second half is for finishing an undo that an earlier
- * release left incomplete. All versions are then written again, and must not be mistaken for retries.
+ * The idempotency keys with which the undo of resolution `id` can restore this many versions: two for each. Normally
+ * the first half is used. Earlier releases could stop an undo with only some versions restored. To finish such an undo,
+ * all versions are written again under the second half, so that they are not mistaken for retries.
  */
 function namesOfUndo(id: string, versions: number): string[] {
   return Array.from({ length: 2 * versions }, (_, at) => undoWrite(id, at));
@@ -124,8 +129,8 @@ function named(keys: NodeKeys, name: Name, version: Restoring, operation: string
 }
 
 /**
- * The writes that restore these versions, each with its index. If there are none, the resolution gave the key its first
- * value, and a delete undoes it.
+ * The writes with which an undo restores the `versions` that a resolution has replaced. `place` is each one's index in
+ * `versions`. If there are no versions, the resolution gave the key its first value, and a delete undoes it.
  */
 async function writesThatRestore(
   keys: NodeKeys,
@@ -145,8 +150,9 @@ async function writesThatRestore(
 }
 
 /**
- * @throws ChangedSince unless the only writes between the states `before` and `now` are the resolution itself and its
- * undo
+ * Checks that undoing a key's last resolution would lose no other write. `before` is the key's state from before that
+ * resolution, and `isOwn` recognizes the versions that the resolution or its undo wrote.
+ * @throws ChangedSince if the state `now` shows that another write has happened, or may have
  */
 function refuseChanged(known: KeyRecord, before: KeyState, now: KeyState, isOwn: (version: Sibling) => boolean): void {
   const versions = versionsOf(now);
@@ -175,15 +181,19 @@ function writesBetween(before: KeyState, now: KeyState): number {
   return countEvents(now.vector) - countEvents(now.vector.intersection(before.vector));
 }
 
-/** The versions that the last resolution replaced, oldest first. */
+/**
+ * The versions that the key's last resolution replaced, oldest first. They are taken from `before`, its state ahead of
+ * that resolution: all of them under last-write-wins, and otherwise those that the resolution's context covered.
+ */
 function replacedVersions(keys: NodeKeys, { bucket }: Name, known: KeyRecord, before: KeyState): readonly Sibling[] {
   if (known.replacedAll === true) return conflictStory(bucket, before, 0).versions;
   return shownIn(keys, bucket, before, Buffer.from(known.shown, "base64url"));
 }
 
 /**
- * If an undo has restored all of `versions`, returns their originals, with the writers and times that they first had.
- * Otherwise undefined.
+ * If all of `versions` were written back by the undo of the key's last resolution, returns their originals from
+ * `known`, the stored record of that resolution. These have the writers and times that the versions first had, and not
+ * those of the undo. Otherwise undefined.
  */
 export async function restoredFrom(
   keys: NodeKeys,
