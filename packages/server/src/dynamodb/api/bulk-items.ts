@@ -39,7 +39,8 @@ export class BulkItems {
 
   async scan(ExclusiveStartKey: unknown): Promise<ScanPage> {
     const request = { TableName: this.#table.name, ConsistentRead: !this.#table.isAvailable, ExclusiveStartKey };
-    // The scan needs a quorum. A single owner may lack acknowledged items, and the export would still look complete.
+    // By default, one owner is enough for the Scan of an eventually consistent table. This one needs a quorum, because
+    // a single owner may lack acknowledged items, and the export would still look complete.
     const page = await perform(scan, request, Object.assign(this.#contextOf("Scan"), { needsQuorum: true }));
     return (await withPauses(parsingBody(page as Uint8Array))) as ScanPage;
   }
@@ -68,8 +69,8 @@ export class BulkItems {
   }
 
   /**
-   * Creates a new context for each call. A write's operation ID is derived from its context, so two writes that shared
-   * one would count as retries of each other.
+   * Creates a new request context for each call of the DynamoDB API. A write's idempotency key is derived from that
+   * context, so two writes that shared one would count as retries of each other.
    */
   #contextOf(operation: string): Context {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };

@@ -9,8 +9,8 @@ import type { Context, Served } from "./operation.js";
 import { attemptIn, hasFixedId, invocationIdIn } from "./sdk-marks.js";
 
 /**
- * A request's deadline, as a multiple of the node's timeout for one call. Noticing that a member hangs takes one whole
- * timeout, and there must be time left for retries after that.
+ * How long the DynamoDB API keeps retrying a request internally, as a multiple of the node's timeout for a single read
+ * or write. Noticing that a member hangs takes one whole timeout, and there must be time left for retries after that.
  */
 const TIMEOUTS_HELD = 4;
 const REVOKED = fail("unauthorized", "the token has been revoked or has expired while the request was held").failure;
@@ -35,8 +35,9 @@ export function contextOf(
     hangup: kind === "read" ? exchange.connection.hangup : undefined,
   });
 
-  // A request is not retried once its token is invalid or its client is gone. The body of a disconnected client no
-  // longer counts against any memory budget, and its write would take effect long after the client has given up.
+  // The API stops retrying a request once its token is invalid or its client is gone. The request's body would
+  // otherwise stay in memory without counting against any budget, and its write could take effect long after the client
+  // has given up.
   const obstacle = (): Failure | undefined => {
     if (!caller.isValid) return REVOKED;
     return socket.destroyed || !exchange.open ? UNAWAITED : undefined;

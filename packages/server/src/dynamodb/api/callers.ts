@@ -14,7 +14,8 @@ export interface Sender {
 /**
  * Authenticates a request in two steps. This call checks the headers, so that the body of an unknown sender is never
  * read. The returned function checks the signature over the body, and only then gives the sender. Both throw
- * DynamoError.
+ * DynamoError. `isConfirmed` says that this member has just synchronized with a majority, so that an unknown access key
+ * is rejected for good. In a cluster that requires no tokens, nothing is checked.
  */
 export function authenticate(
   access: AccessControl,

@@ -46,7 +46,10 @@ const targets = new Map<unknown, Target>(
   ),
 );
 
-/** Completes what all requests share. `chosen` is the AWS account ID that the operator has set, if any. */
+/**
+ * Adds the account IDs and the cache of table sizes to `options`, to form the state that all DynamoDB requests share.
+ * `chosen` is the AWS account ID that the operator has set, if any. By default it is derived from the cluster's ID.
+ */
 export function servedOf(
   options: Omit<Served, "account" | "accounts" | "sizes">,
   clock: Clock,
@@ -68,8 +71,9 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
   const isProbe = method === "GET" || method === "HEAD";
   const operation = isProbe ? undefined : (target?.name ?? "other");
   begin(Exchange, http, { request, response, operation, isGrouped: target?.isGrouped === true }, (exchange) => {
-    // The checks against foreign web pages are skipped for a program's signed request, so that it may use any host name
-    // for this node. That is safe because its signature covers `Host`, and is verified below.
+    // `admitsPage` checks `Origin` and `Host`, so that a foreign web page cannot reach this node through a browser.
+    // That is skipped for a signed request that does not come from a browser, so that it may use any host name for this
+    // node. That is safe because its signature covers `Host`, and is verified below.
     const isChecked = target !== undefined && served.access.isRequired && isSignedByProgram(request);
     if (!isChecked && !exchange.admitsPage("", CORS)) return;
     exchange.refuseIfStopping();
@@ -77,8 +81,8 @@ function serve(http: HttpContext, served: Served, request: IncomingMessage, resp
       return refuseWrongPort(exchange, "this is DynamoDB's API; Kvorum's HTTP API is on the port of --http (7400)");
     if (isProbe) return answerProbe(served, exchange);
     if (target === undefined) throw unknown(String(headers["x-amz-target"] ?? ""));
-    // The request waits until this member has caught up with the others, because it may have missed that the access key
-    // was created or revoked (I445).
+    // A member that has just started or was paused first fetches the cluster metadata that it has missed, and the
+    // request waits for that. The member may not have heard that the access key was created or revoked (I445).
     if (served.node.isCaughtUp()) take(served, exchange, target);
     else served.node.whenCaughtUp(() => exchange.run(() => take(served, exchange, target)));
   });

@@ -10,7 +10,7 @@ type Problem = HttpProblem | Failure;
 
 /**
  * Amazon's error type for each of Kvorum's error codes; all other codes become `InternalServerError` (500). The choice
- * decides whether SDKs retry, which they do after a status of 500 or 503, and after `ThrottlingException`.
+ * decides whether SDKs retry, as they do after a status of 500 or 503, and after `ThrottlingException`.
  */
 const ERROR_TYPES: Partial<Record<Problem["code"], ErrorType>> = {
   "bad-parameter": "ValidationException",
@@ -28,7 +28,10 @@ const ERROR_TYPES: Partial<Record<Problem["code"], ErrorType>> = {
   stopping: "ServiceUnavailable",
 };
 
-/** Smaller responses are not compressed, because that would take longer than sending them within a data centre. */
+/**
+ * A response of at least this size is sent with gzip, if the client accepts that. Smaller ones are not compressed,
+ * because that would take longer than sending them within a data centre.
+ */
 const GZIP_FROM_BYTES = 64 * 1024;
 const ACCEPTS_GZIP = /(?:^|,)\s*gzip\s*(?:$|,|;\s*q=(?!0(?:\.0*)?\s*(?:$|,)))/i;
 
@@ -71,7 +74,10 @@ export class Exchange extends HttpExchange {
   }
 }
 
-/** Amazon's form of an error, also of one that the HTTP server itself reports. */
+/**
+ * Builds the HTTP response, in DynamoDB's error format, for one of Kvorum's errors. The HTTP server also uses this for
+ * the errors that it finds itself, such as a malformed request.
+ */
 export function answerTo(problem: Problem): Answer {
   const answer = errorAnswer(errorOf(problem));
   return problem.code === "too-large" ? { ...answer, status: 413 } : answer;

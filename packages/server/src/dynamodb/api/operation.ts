@@ -23,15 +23,17 @@ import type { TableSizes } from "../catalog/sizes.js";
 import type { Registry } from "../catalog/registry.js";
 
 /**
- * Gets the request's JSON, not yet validated. Returns the response as an object, or its finished JSON as bytes.
+ * One operation of DynamoDB's API, such as PutItem. It gets the request's parsed JSON, not yet validated. It returns
+ * the response as an object, or its finished JSON as bytes.
  * @throws DynamoError, or NodeFailure, which the API translates
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
 /**
  * Runs an operation, once this member has caught up with the others. A member that has just started or was paused may
- * still know a table that was replaced, and would acknowledge writes to it (I445). After an `UnconfirmedRefusal`, it
- * asks a majority and runs the operation once more.
+ * still know a table that was replaced, and would acknowledge writes to it (I445). If the operation is refused only
+ * because this member does not know of something, such as a new table (`UnconfirmedRefusal`), the member synchronizes
+ * its metadata with a majority, and runs the operation once more.
  */
 export async function perform(operation: Operation, request: unknown, context: Context): ReturnType<Operation> {
   const { node } = context;
@@ -46,8 +48,8 @@ export async function perform(operation: Operation, request: unknown, context: C
 }
 
 /**
- * Catches up with a majority of the members, so that the catalog has every change that was acknowledged before this
- * request.
+ * Synchronizes this member's cluster metadata with a majority of the members, so that it knows every change of a table
+ * that was acknowledged before this request.
  * @throws NodeFailure, which SDKs retry
  */
 export async function confirm(context: Context): Promise<void> {
@@ -56,18 +58,18 @@ export async function confirm(context: Context): Promise<void> {
 }
 
 /**
- * Makes an operation catch up with a majority first. This is for one whose response also implies what does not exist,
- * such as a list of tables.
+ * Wraps an operation so that this member first synchronizes its table definitions with a majority of the members. This
+ * is for an operation whose response also implies what does not exist, such as a list of tables.
  */
 export function confirmed(operation: Operation): Operation {
   return (request, context) => confirm(context).then(() => operation(request, context));
 }
 
-/** What all requests share. */
+/** The state that all requests of the DynamoDB API share on one node. */
 export interface Served extends Pick<Home, "account"> {
   /**
-   * The account IDs that an ARN may name. The cluster's own ID stays valid after the operator has chosen another,
-   * because readers of streams have stored ARNs with it.
+   * The AWS account IDs that an ARN in a request may name. The default one, which is derived from the cluster's ID,
+   * stays valid after the operator has chosen another, because readers of streams have stored ARNs with it.
    */
   readonly accounts: readonly string[];
   readonly provided: readonly Provision[];
@@ -98,20 +100,30 @@ export interface Context extends Home, Omit<Served, "access"> {
    * (sdk-marks.ts).
    */
   readonly hasFixedId?: boolean;
-  /** The cached result of `invocationOf`. */
+  /**
+   * A hash that identifies the SDK's call across its retries, from which the idempotency keys of its writes are
+   * derived. `invocationOf` computes it on first use, and caches it here.
+   */
   invocation?: bigint | undefined;
   /** The attempt's number according to the SDK, from 1. Even a first attempt may arrive twice, or after the second. */
   readonly attempt: number | undefined;
   /** The request's JSON as it arrived, without compression. */
   readonly body: Uint8Array;
   /**
-   * Until when the request's calls may be retried, on the monotonic clock. It starts at several of the node's timeouts,
-   * and moves later while the reading of a page makes progress.
+   * Until when the API retries the request's reads and writes after temporary failures, on the monotonic clock. At
+   * first it is several times the node's request timeout away. It moves later while a Query, a Scan or a SELECT makes
+   * progress with its page.
    */
   deadlineAtMs: number;
-  /** Whether this request has caught up with a majority of the members (see {@link confirm}). */
+  /**
+   * Whether this member has synchronized its metadata with a majority of the members during this request (see
+   * {@link confirm}). If so, a table or index that it does not know is reported as missing without a further check.
+   */
   isConfirmed?: boolean;
-  /** Whether reading a page of an eventually consistent table needs a quorum. By default one owner is enough. */
+  /**
+   * Whether reading a page of an eventually consistent table needs a quorum. By default one owner is enough. An export
+   * sets this, so that it misses no acknowledged item.
+   */
   readonly needsQuorum?: boolean;
   /**
    * Returns the reason, if there is one, why the request must not be retried although it has time left: its client is
@@ -119,15 +131,19 @@ export interface Context extends Home, Omit<Served, "access"> {
    */
   readonly obstacle?: () => Failure | undefined;
   /**
-   * The options for one call of the node, with the node's timeout or the time that is left, whichever is less. A read
-   * is also cancelled when its client disconnects.
+   * The options for one read or write that the request asks of the node, with the node's request timeout or the time
+   * that is left, whichever is less. A read is also cancelled when its client disconnects.
    */
   options(kind?: "read" | "write"): RequestOptions;
-  /** Sets up the memory accounting for a request that reads many items. A request calls this at most once. */
+  /**
+   * Sets up the accounting by which a request that reads many items stays within the node's memory budget for reads. A
+   * request calls this at most once.
+   */
   reading(plan: ReadPlan): RequestReads;
   /**
    * Returns the table's name from a `TableName`, which may be an ARN.
-   * @throws DynamoError if the caller lacks a permission on that table
+   * @throws DynamoError if the ARN is invalid or of another account, or if the caller lacks one of the permissions
+   * `needs` on that table
    */
   allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
   /**

@@ -23,13 +23,19 @@ import { change, deleteTable, refuseFurtherTable } from "./operations/tables.js"
 
 interface ItemVersion {
   readonly item: unknown;
-  /** The version's merge history, in base64 (design/formats/history.md). */
+  /**
+   * The version's clock and change record, as an export encodes them, in base64 (design/formats/history.md). With
+   * these, restored siblings merge as their originals did.
+   */
   readonly history?: string | undefined;
 }
 
 const NO_BODY = new Uint8Array();
 
-/** Each method throws a DynamoError if the caller lacks its permissions on the table. */
+/**
+ * The operations with which `kvorum restore --table` brings back one DynamoDB table. Each method throws a DynamoError
+ * if the caller lacks its permissions on the table.
+ */
 export class RestoredTable {
   constructor(
     readonly served: Served,
@@ -82,8 +88,8 @@ export class RestoredTable {
   }
 
   /**
-   * Runs `work` in a new context. A write's operation ID is derived from its context, so two writes that shared one
-   * would count as retries of each other.
+   * Runs `work` as a DynamoDB operation, with a request context of its own. A write's idempotency key is derived from
+   * that context, so two writes that shared one would count as retries of each other.
    */
   async #perform(operation: string, work: (context: Context) => Promise<object>): Promise<object> {
     const sender = { caller: this.exchange.caller, accessKeyId: "", region: "local" };

@@ -5,8 +5,8 @@ const ATTEMPT = /attempt=(\d{1,6})/;
 const RETRIES = /^(\d{1,6})\//;
 const RANDOM_UUID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/i;
 /**
- * Matches ten equal digits in a row, as in the made-up ID `00000000-0000-4000-8000-000000000001`. Fewer than one random
- * UUID in a billion has such a run.
+ * Matches ten equal digits after a hyphen, as in `00000000-0000-4000-8000-000000000001`. That reveals an invocation ID
+ * which looks like a random UUID, but which a test has made up. Fewer than one random UUID in a billion has such a run.
  */
 const LONG_RUN = /-(.)\1{9}/;
 const NEVER_RESENDS = /\bmd\/nodejs|\bBotocore\//;
@@ -15,7 +15,10 @@ export function invocationIdIn(headers: IncomingHttpHeaders): string | undefined
   return ((headers["amz-sdk-invocation-id"] ?? headers["aws-sdk-invocation-id"]) as string | undefined) || undefined;
 }
 
-/** The attempt's number, from 1. Undefined if the headers do not tell. */
+/**
+ * Which attempt of its call this request is, from 1, according to the headers in which AWS SDKs count their retries.
+ * Undefined if the headers do not tell.
+ */
 export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
   const retries = RETRIES.exec(String(headers["amz-sdk-retry"] ?? headers["aws-sdk-retry"]))?.[1];
   if (retries !== undefined) return Number(retries) + 1;
@@ -26,9 +29,10 @@ export function attemptIn(headers: IncomingHttpHeaders): number | undefined {
 }
 
 /**
- * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Only the
- * SDKs for Node.js and Python count: browsers and libcurl send a request again by themselves, still marked as the first
- * attempt (I950).
+ * Whether a test has fixed the SDK's generator of UUIDs, so that all its calls have one invocation id (I611). Each
+ * request that is marked as a first attempt then counts as a new call. So this is true only for the SDKs for Node.js
+ * and Python: browsers and libcurl may send a request again by themselves, still marked as the first attempt, and it
+ * would apply twice (I950).
  */
 export function hasFixedId(headers: IncomingHttpHeaders): boolean {
   const id = invocationIdIn(headers);

@@ -32,7 +32,8 @@ const incomplete = (message: string): DynamoError => new DynamoError("Incomplete
 const wrong = (message: string): DynamoError => new DynamoError("InvalidSignatureException", message);
 
 /**
- * The access key and region that a request claims, unverified. This is for a cluster that requires no authentication.
+ * The access key and region that a request claims, unverified. A cluster that requires no authentication uses these
+ * without any check of the signature.
  */
 export function signerOf(authorization = ""): Pick<Signature, "accessKeyId" | "region"> {
   const [, accessKeyId = "", region = "us-east-1"] = SIGNER.exec(authorization) ?? [];
@@ -59,8 +60,9 @@ export function readSignature(authorization: string | undefined): Signature {
 }
 
 /**
- * Checks what needs no body: the signature's time, its scope and its list of headers. Returns the time in the format in
- * which it is signed.
+ * Checks the parts of an AWS signature that can be checked before the body is read: its time, its credential scope, and
+ * that it covers the required headers. Returns the request's time in the format in which it is signed, such as
+ * `20261226T131400Z`.
  * @throws DynamoError
  */
 export function checkScope({ scope, signedHeaders }: Signature, request: SignedRequest, nowMs: number): string {

@@ -8,8 +8,9 @@ interface Stepping {
 }
 
 /**
- * How long one step goes on with further items before it pauses. Without this, each small item would wait its turn
- * behind the steps of large requests.
+ * A request with many items processes them in steps, between which other requests run. A step takes on further items
+ * until it has run for this long. With one item for each step, every small item would wait in the queue behind the
+ * steps of large requests.
  */
 const SHARED_MS = 2;
 
@@ -52,7 +53,9 @@ export async function mapInSteps<T, Made>(
 export const isLarge = ({ body }: { readonly body: Uint8Array }): boolean => body.length > JSON_PIECE_BYTES;
 
 /**
- * Lets other requests run for one turn of the event loop. A large request for one item calls this between its stages.
+ * Lets other requests run for one turn of the event loop. A request with a large body calls this between its stages,
+ * such as validation and encoding, so that it does not block them for the sum of those. A node without worker
+ * processes, as in the simulator, does not pause.
  */
 export async function pause({ primitives }: Stepping): Promise<void> {
   if (primitives.offload !== undefined) await nextTurn();

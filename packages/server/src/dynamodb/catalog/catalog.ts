@@ -6,11 +6,15 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 import type { Log, TableBuckets } from "@kvorum/core";
 import type { Table } from "../model/table.js";
 
-/** `before` is undefined for a new table, and `now` for one that was deleted. */
+/**
+ * A callback for a change of a table's definition. `before` is undefined for a new table, and `now` for one that was
+ * deleted.
+ */
 export type TableWatcher = (now: Table | undefined, before: Table | undefined) => void;
 
 /**
- * The limit for an inflated definition. It is far more than any real definition that compresses into a fact of 4 KiB.
+ * The limit for a table's definition after decompression. Definitions are gossiped in compressed form, in facts of at
+ * most 4 KiB, and no real one that fits there comes near this size.
  */
 const DEFINITION_BYTES_MAX = 256 * 1024;
 
@@ -23,7 +27,10 @@ export class Catalog {
   readonly #byName = new Map<string, readonly Table[]>();
   readonly #watchers = new Set<TableWatcher>();
 
-  /** Keeps the catalog up to date with the node's bucket settings. Call this as soon as the node is composed. */
+  /**
+   * Keeps the catalog up to date with the node's bucket settings. Each table's definition is a setting of its bucket.
+   * Call this as soon as the node object has been built.
+   */
   follow(buckets: Pick<TableBuckets, "follow">, log: Log): void {
     buckets.follow((bucket, definition) => {
       const table = definition === undefined ? undefined : decodeTable(definition);
@@ -41,7 +48,10 @@ export class Catalog {
     return this.#byName.get(name)?.[0];
   }
 
-  /** Like {@link find}, but also returns earlier tables of that name whose deletion this node has not heard of. */
+  /**
+   * All tables of this name that this node knows, newest first. There are several only if the table was deleted and
+   * created again, and this node has not yet heard of the deletion.
+   */
   allNamed(name: string): readonly Table[] {
     return this.#byName.get(name) ?? [];
   }
@@ -56,8 +66,8 @@ export class Catalog {
   }
 
   /**
-   * Calls `watcher` for each change from now on, before this node confirms that change to the member that made it.
-   * Returns the function that stops this.
+   * Calls `watcher` for each creation, change or deletion of a table from now on, before this node confirms that change
+   * to the member that made it. Returns the function that stops this.
    */
   watch(watcher: TableWatcher): () => void {
     this.#watchers.add(watcher);
@@ -79,8 +89,8 @@ export class Catalog {
 }
 
 /**
- * Encodes a definition for its bucket's settings. It is compressed, because a fact has room for only 4 KiB, and the
- * JSON of twenty indexes is longer.
+ * Encodes a table's definition as the text that is stored, and gossiped, in the settings of its bucket. It is
+ * compressed, because a fact has room for only 4 KiB, and the JSON of twenty indexes is longer.
  */
 export function encodeTable(table: Table): string {
   return deflateRawSync(JSON.stringify(table), { level: 9 }).toString("base64");

@@ -13,7 +13,10 @@ export interface Named {
 }
 
 export interface CatalogEntry extends Named {
-  /** The last table of this name that was deleted, with the revision of its deletion. */
+  /**
+   * The last table of this name that was deleted. Its `revision` is that of the deletion, so that a new table of the
+   * name gets a higher one.
+   */
   readonly dropped: Table | undefined;
   /**
    * The ID of the cluster that wrote this entry. A cluster that was restored from a backup has another ID, and so can
@@ -22,7 +25,10 @@ export interface CatalogEntry extends Named {
   readonly cluster?: string;
 }
 
-/** The outcome of a change. It is stored, so that every attempt of the change gets the same one. */
+/**
+ * The outcome of a request to create, change or delete a table. It is stored in the deduplication record, so that a
+ * retry gets the same outcome as the first attempt.
+ */
 export interface Answer {
   /** The table after the change, or the one that the change has deleted. */
   readonly table?: Table | undefined;
@@ -33,17 +39,20 @@ export interface Answer {
 type Write = Parameters<typeof WRITE_MARKED.apply>[1];
 
 /**
- * The argument of {@link CHANGE_TABLE}. Without a value, the entry stays as it is. With an empty `answer`, the caller
- * only asks for the outcome of an earlier attempt.
+ * The argument of {@link CHANGE_TABLE}: a conditional write of the register that holds a table's definition and tags,
+ * and the `answer` to store as the outcome for retries. Without a value, only that outcome is stored, and the
+ * register's content stays. With an empty `answer` nothing is written: the caller only asks for the outcome of an
+ * earlier attempt.
  */
 export interface TableChange extends Write {
   readonly answer: Uint8Array;
 }
 
 /**
- * Replaces a table's entry by compare-and-set. The calling member computes the new entry, because only it can tell
- * whether the result can be published. If another change has come first, this one leaves no deduplication record, so it
- * can be computed again and sent with the same operation ID (I447).
+ * Replaces a table's entry (its definition and tags, in the register for its name) by compare-and-set. The calling
+ * member computes the new entry, because only it can tell whether the definition can then be gossiped as a bucket
+ * setting. If another change has come first, this one leaves no deduplication record, so it can be computed again and
+ * sent with the same operation ID (I447).
  */
 export const CHANGE_TABLE: RegisterFunction<TableChange> = {
   name: "change-table",
@@ -60,8 +69,8 @@ export const CHANGE_TABLE: RegisterFunction<TableChange> = {
 };
 
 /**
- * A write that replaces the entry only if the register still has `version`. That is undefined for a register without an
- * entry.
+ * A write that stores `entry` (a table's definition and tags) only if the register for the table's name still has
+ * `version`. If `version` is undefined, the register must still be empty.
  */
 export function replacing(version: Ballot | undefined, entry: CatalogEntry | undefined): Write {
   const bytes = entry && Buffer.from(JSON.stringify(entry));

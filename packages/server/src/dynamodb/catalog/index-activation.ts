@@ -15,8 +15,9 @@ export interface IndexActivationOptions {
 
 const LOOK_MS = 200;
 /**
- * Normally only the first live member checks whether an index is ready. It may be unable to activate one, for example
- * with a full disk, so the others also check, once in this many rounds.
+ * A new global index is marked `ACTIVE` once the members have built it, which is polled for in rounds. Normally only
+ * the live member with the lowest name checks. It may be unable to activate one, for example with a full disk, so the
+ * others also check, once in this many rounds.
  */
 const LOOKS_OF_OTHERS = 25;
 const ASK_MS = 2_000;
@@ -24,8 +25,8 @@ const ASK_MS = 2_000;
 const isBuilding = ({ status }: GlobalIndex): boolean => status === "CREATING";
 
 /**
- * Starts watching for indexes that are being built. Every node does this, even one that does not serve the DynamoDB
- * API. Returns the function that stops it.
+ * Starts polling the global indexes that are being built for DynamoDB tables, to mark each as `ACTIVE` when it is
+ * ready. Every node does this, even one that does not serve the DynamoDB API. Returns the function that stops it.
  */
 export function activateIndexes(options: IndexActivationOptions): () => void {
   const { node, clock, log, catalog } = options;
@@ -37,7 +38,7 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
     const isDue = ++looks % LOOKS_OF_OTHERS === 0 || isFirstAlive(node);
     for (const table of isDue ? building() : [])
       await activate(options, table).catch((error: unknown) => {
-        // A failure of the node is not logged, because the next round tries again.
+        // A `NodeFailure`, such as a missed quorum, is not logged, because the next round tries again.
         if (!(error instanceof NodeFailure)) log("error", "an index can't be activated", { why: String(error) });
       });
     cancel = undefined;
@@ -57,8 +58,9 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
 }
 
 /**
- * Whether this member has the lowest name among those that seem alive, and so checks the indexes for all. If two
- * members both think so, the second activation changes nothing.
+ * Whether this member has the lowest name among those that seem alive, and so is the one that normally checks whether
+ * new indexes are built, and marks them as `ACTIVE`. If two members both think so, marking an index a second time
+ * changes nothing.
  */
 function isFirstAlive({ self, membership }: Node): boolean {
   return membership.memberTable.members().every(({ name }) => name >= self || !membership.seemsAlive(name));

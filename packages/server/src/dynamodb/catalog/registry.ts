@@ -30,15 +30,24 @@ import { encodeTable, type Catalog } from "./catalog.js";
 import { CHANGE_TABLE, replacing, type Answer, type CatalogEntry, type Named, type TableChange } from "./entry.js";
 
 export interface PendingOperation {
-  /** The change's operation ID (idempotency key), which is the same for all its attempts. */
+  /**
+   * The idempotency key of the request that changes a table, which is the same for all its attempts. Without it, a
+   * random one is used.
+   */
   readonly name?: OperationName;
   /** Set for a retry: an upper bound for how long ago the first attempt began. */
   readonly ageMs?: number | undefined;
   /** Until when temporary failures are retried, on the monotonic clock. */
   readonly deadlineAtMs: number;
-  /** Called before each retry. If it returns a failure, the request ends with that, even before its deadline. */
+  /**
+   * Called before each retry, to ask whether there is a reason to stop, such as a client that has disconnected. If it
+   * returns a failure, the request ends with that, even before its deadline.
+   */
   readonly obstacle?: (() => Failure | undefined) | undefined;
-  /** The request's sender. A change is not made once its sender has given up waiting (I1140). */
+  /**
+   * Tells when the request arrived, and whether its sender is still waiting. The table is not changed if the sender has
+   * disconnected or timed out (I1140).
+   */
   readonly requester?: Requester | undefined;
 }
 
@@ -55,7 +64,7 @@ interface Stored {
   readonly version: Ballot | undefined;
 }
 
-/** The state of one request's change, which is kept across this member's retries. */
+/** The state of one request to create, change or delete a table. It is kept while this member retries the request. */
 interface Change {
   /** The table's name. */
   readonly name: string;
@@ -71,12 +80,16 @@ const NO_ENTRY: CatalogEntry = { table: undefined, tags: [], dropped: undefined 
 const ONLY_ASKING: TableChange = { ...replacing(undefined, undefined), answer: new Uint8Array() };
 const OVERTAKEN = fail("condition-failed", "another attempt of this change has come first").failure;
 const FORGOTTEN = "An earlier attempt of this call was answered, but that answer is not remembered: describe the table";
-/** How long the register of a deleted table is kept, so that retries are recognized. After that it expires. */
+/**
+ * How long the register that held a table's definition is kept after the table's deletion, so that retries of the
+ * deletion are recognized. After that it expires.
+ */
 const DROPPED_MS = 600_000;
 const PAUSE_MS_MAX = 50;
 const FINISH_AGAIN_MS = 1_000;
 /**
- * The failures after which a change is tried again: it has lost a race for the register, or the cluster may recover.
+ * The failures after which the read or change of a table's definition is tried again: another change of the table came
+ * first, or the cluster has a problem that may pass.
  */
 const PASSING: readonly FailureCode[] = [
   "exists",
@@ -87,26 +100,35 @@ const PASSING: readonly FailureCode[] = [
   "not-owner",
 ];
 /**
- * Padding that must still fit into the fact when a definition grows. Any change can make a definition compress a little
- * worse, and a table at the size limit must still be able to activate or delete an index, and to turn off its deletion
- * protection.
+ * A table's definition is gossiped, compressed, in a fact of limited size. A change that makes the definition longer is
+ * accepted only if this padding would fit as well. The reserve is for later changes that must not fail, such as
+ * activating or deleting an index, or turning off deletion protection: any change can make a definition compress a
+ * little worse.
  */
 const SPARE_ROOM = "A".repeat(96);
 
-/** Thrown if the request's sender may have given up. Unlike other failures with its code, it is never retried. */
+/**
+ * Thrown instead of changing a table if the request's sender may have given up waiting. It has its own class so that it
+ * is never retried, even if its error code is one that normally is.
+ */
 class TooLate extends NodeFailure {}
 
 export class Registry {
   readonly #options: RegistryOptions;
   readonly #cluster: string;
-  /** The names of the tables for which this node is finishing a change that may be decided but not yet published. */
+  /**
+   * The names of the tables for which this node is finishing a change in the background. Such a change may be written
+   * to the table's register, but not yet spread to the members as a bucket setting. The set keeps this work from being
+   * started twice for one table.
+   */
   readonly #unfinished = new Set<string>();
 
   constructor(options: RegistryOptions) {
     this.#options = options;
     this.#cluster = options.node.cluster().cluster;
-    // A change leaves a mark in its register until it is published, because its member may die in between. When the
-    // node reports such a mark, this member finishes the change.
+    // A change of a table is first written to the table's register, and then published to all members as a bucket
+    // setting. The register carries a flag (a *mark*) in between, because the member that makes the change may die.
+    // When the node reports such a flag, this member finishes the change.
     options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
@@ -155,8 +177,9 @@ export class Registry {
     if (first?.refusal !== undefined) return first;
     if (first !== undefined) {
       change.mayBeDecided = true;
-      // An earlier attempt has decided this change. The entry is read again and published, because that may have
-      // happened after the read above, and that attempt's member may have died before it could publish.
+      // An earlier attempt has written this change to the table's register, but its member may have died before it
+      // published the change to the others, so that is done here. The register is read again, because the write may
+      // have come after the read above.
       const { entry: newest } = await this.#read(change.name);
       await this.#publish(newest, newest.table, newest.dropped);
       return first;
@@ -167,8 +190,8 @@ export class Registry {
       edited = edit(entry);
     } catch (error) {
       // A refusal is stored as the change's outcome too. Otherwise a delayed attempt could still be applied later, and
-      // for example delete a table that its caller has created since. Even a first attempt may have such a twin,
-      // because a browser repeats a request without marking it as a retry.
+      // for example delete a table that its caller has created since. Even a request that claims to be a first attempt
+      // may have such a delayed duplicate, because a browser repeats a request without marking it as a retry.
       if (error instanceof DynamoError)
         await this.#decide(change, stored, undefined, { refusal: { type: error.type, message: error.message } });
       throw error;
@@ -185,9 +208,9 @@ export class Registry {
       table?.globalIndexes.every((kept) => kept.id !== id),
     );
     const answer = { table, deletedIndexes };
-    // Before a new definition is decided, a majority of all members must be reachable. The register needs only a
-    // majority of its own owners, who could be on the smaller side of a network partition, where nothing can be
-    // published.
+    // Before a new definition is written to the table's register, this checks that a majority of all members is
+    // reachable. The write needs only a majority of the register's owners. These could be on the smaller side of a
+    // network partition, where the definition could not be published to the members afterwards.
     if (isDefined) await asked((reply) => this.#options.node.tableBuckets.learn(reply));
     const late = this.#options.node.attempts.refusalOfChange(change.requester);
     if (late?.ok === false) throw new TooLate(late.failure);
@@ -197,13 +220,17 @@ export class Registry {
     });
     change.mayBeDecided = true;
     await this.#publish(next, isDefined ? next.table : undefined, isDropped ? next.dropped : undefined);
-    // The client does not wait for the mark to be removed. If that fails, the node reports the mark later, and it is
-    // removed then.
+    // The write has flagged the table's register as not yet published (the *mark*). The client does not wait for that
+    // flag to be removed. If the removal fails, the node's background search reports the flag later, and it is removed
+    // then.
     this.#unmark(change.name, next, ballot).catch(() => {});
     return answer;
   }
 
-  /** The stored outcome of an earlier attempt of this change; undefined if none was decided so far. */
+  /**
+   * The outcome that an earlier attempt of this request has stored in the deduplication record of the table's register;
+   * undefined if none has got that far.
+   */
   async #firstAnswer(change: Change): Promise<Answer | undefined> {
     try {
       const { result } = await this.#runChange(change, ONLY_ASKING);
@@ -219,8 +246,9 @@ export class Registry {
   }
 
   /**
-   * Stores `answer` as the outcome for all attempts, and `next` as the new entry, if the register is still as it was
-   * read. Without `next`, the entry stays.
+   * Commits a change in the table's register, if that still has the `version` that was read. `next` becomes the table's
+   * entry (its definition and tags), and `answer` is stored as the outcome that retries will get. Without `next`, only
+   * the outcome is stored. Throws if another attempt has already stored a different one.
    */
   async #decide(
     change: Change,
@@ -237,17 +265,18 @@ export class Registry {
   }
 
   /**
-   * Publishes the table's decided change in the background and removes its mark, and retries until that succeeds.
-   * Otherwise a change whose request has failed would take effect only with the table's next change, perhaps months
-   * later.
+   * Finishes, in the background, a change that may be written to the table's register but not yet published to the
+   * members as a bucket setting. It publishes the register's content, removes the flag that says this is still to do,
+   * and tries again after temporary failures and disk errors. Otherwise a change whose request has failed would take
+   * effect only with the table's next change, perhaps months later.
    */
   #finishSoon(name: string): void {
     if (this.#unfinished.has(name)) return;
     this.#unfinished.add(name);
     const attempt = async (): Promise<void> => {
       const { entry, version } = await this.#read(name);
-      // This member catches up first. If it had missed the table's creation, it would find no table whose deletion it
-      // must publish.
+      // This member first fetches the table definitions that a majority has. If the change is a deletion, and this
+      // member had missed the table's creation, it would otherwise find no table to remove.
       await asked((reply) => this.#options.node.tableBuckets.learn(reply));
       if (version !== undefined) await this.#unmark(name, entry, version);
     };
@@ -265,8 +294,10 @@ export class Registry {
   }
 
   /**
-   * The entry that results from an edit, with a new revision if the definition has changed.
-   * @throws NodeFailure if no member could publish it, for example because it is too large
+   * The content of the table's register after an edit has produced `table` and `tags`. If the definition has changed or
+   * the table is deleted, it gets a new revision.
+   * @throws NodeFailure if the definition could not be gossiped as a bucket setting, for example because it is too
+   * large
    */
   #following(before: CatalogEntry, { table, tags }: Named): CatalogEntry {
     const { tableBuckets } = this.#options.node;
@@ -282,8 +313,9 @@ export class Registry {
   }
 
   /**
-   * Publishes the register's entry if this node's catalog does not have it yet. The member that decided the change may
-   * have died before it could publish it.
+   * Publishes `entry`, the content of a table's register, to the members as bucket settings, as far as this node's
+   * catalog shows that to be missing: a newer definition, or the deletion of older tables of this name. The member that
+   * wrote the register may have died before it could do so.
    */
   async #finish(name: string, entry: CatalogEntry): Promise<void> {
     const { table } = entry;
@@ -311,16 +343,17 @@ export class Registry {
     const version = value && content.version;
     const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as CatalogEntry)) };
     const isLost = known !== undefined && known.revision > revisionOf(entry);
-    // Whether the entry comes from a backup, and disagrees with the published definition. Members may be backed up at
+    // Whether the register's entry was restored from a backup (another cluster ID has written it), and disagrees with
+    // `known`, the definition that was published to the members as a bucket setting. Members may be backed up at
     // different moments, so a restored register may be behind the bucket settings, or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
-    // A deletion whose register still has its mark was decided, but perhaps not published. Even after a restore, the
-    // register counts then, so that the deletion is completed as it would be after a power cut. Otherwise the table
-    // would return without its tags.
+    // Whether the register records a deletion, and still has the flag (`intent`) which says that the members may not
+    // have been told. Even after a restore, the register is then trusted over the bucket settings, so that the deletion
+    // is completed as it would be after a power cut. Otherwise the table would return without its tags.
     const isDeleting = entry.table === undefined && content.intent !== undefined;
     if (!isLost && (!isRestoredApart || isDeleting)) return { entry, version };
-    // The register has lost a change, or was restored from another moment. The published definition then takes its
-    // place, because clients have been using that table (I408).
+    // The register has lost a change, or was restored from another moment. The definition that the members know from
+    // the bucket settings then takes the place of the register's, because clients have been using that table (I408).
     await asked((reply) => node.tableBuckets.learn(reply));
     const table = catalog.find(name);
     return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
@@ -365,8 +398,8 @@ function isPassing(error: unknown): boolean {
 }
 
 /**
- * Whether the failure is a full or broken disk. A request does not retry after it, because its client does better to
- * ask another member. But a change that is already decided must still be finished, and so does retry.
+ * Whether the failure is a full or broken disk. A client's request is not retried after such a failure, because the
+ * client does better to ask another member. But the background work that finishes a committed change of a table is.
  */
 function isOfDisk(error: unknown): boolean {
   return error instanceof NodeFailure && ["storage-full", "storage-failed"].includes(error.problem.code);
@@ -377,8 +410,9 @@ function revisionOf({ table, dropped }: CatalogEntry): number {
 }
 
 /**
- * Whether a definition's JSON gets longer. One character is ignored, so that changing `true` to `false`, as in turning
- * off deletion protection, does not count.
+ * Whether a table is new, or its definition's JSON gets longer. Only such changes must leave some room below the size
+ * limit for definitions. One character is ignored, so that changing `true` to `false`, as in turning off deletion
+ * protection, does not count.
  */
 function grows(before: Table | undefined, after: Table): boolean {
   return before === undefined || JSON.stringify(after).length > JSON.stringify(before).length + 1;

@@ -13,8 +13,9 @@ import { storedIn } from "./page-items.js";
 
 const FRESH_MS = 2_000;
 /**
- * The timeout for counting and sampling. It is short, so that a member that hangs does not delay a description. The
- * count is then estimated from the other members.
+ * The timeout for each of the two requests by which DescribeTable estimates a table's size: one counts its items, and
+ * one reads a sample. It is short, so that a member that hangs does not delay the response for long. The count is then
+ * estimated from the other members.
  */
 const ASK_MS = 250;
 const SAMPLE = { limit: 200, bytesMax: 512 * 1024, orFewer: true };
@@ -28,8 +29,8 @@ export class TableSizes {
   #counts: Promise<readonly BucketCount[]> = Promise.resolve([]);
   #countedAtMs = -Infinity;
   /**
-   * The cached sizes. A changed table is a new object and so misses the cache, which means that a new index is measured
-   * at once.
+   * The sizes that were last measured, by table definition. A changed definition is a new object and so misses the
+   * cache, which means that a new index is measured at once.
    */
   readonly #kept = new WeakMap<Table, Kept>();
 
@@ -55,8 +56,8 @@ export class TableSizes {
     const options = { via: "node", timeoutMs: ASK_MS } as const;
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
     const sample = page && (await storedIn(this.primitives, page.items).catch(unanswered));
-    // Without a sample, the previous sizes are kept with the new count. An empty page with a cursor has run out of
-    // time, and is no sample either.
+    // If no sample of items could be read, the sizes from the last measurement are reported with the new item count. An
+    // empty page with a cursor means that the scan ran out of time, and is no sample either.
     if (page === undefined || sample === undefined || (page.items.length === 0 && page.cursor !== null))
       return { ...(await (last?.size ?? sizeOf(table, [], 0))), count };
     return sizeOf(table, sample, page.cursor === null ? sample.length : count);

@@ -1,16 +1,24 @@
-/** Tells the operator of tables that ask for encryption or recovery which a member does not provide (I541). */
+/**
+ * Warns the operator about DynamoDB tables that ask for encryption at rest or point-in-time recovery. Kvorum does
+ * neither itself, so the warning stays until the operator declares, with `--dynamodb-provided`, that disks are
+ * encrypted or backups are scheduled (I541).
+ */
 import type { Log } from "@kvorum/core";
 import { z } from "zod";
 import { asksFor, provisions, type Provision } from "../model/tables/provisions.js";
 import type { Catalog } from "./catalog.js";
 
-/** The topic under which a member reports its {@link Stated}. */
+/**
+ * The name under which one member asks the others for their DynamoDB settings ({@link Stated}), so that it can warn the
+ * operator about those that are missing or differ.
+ */
 export const STATED_TOPIC = "dynamodb";
 
 const stated = z.object({ provided: z.array(z.string()).readonly(), account: z.string().optional() });
 /**
- * What the operator has declared to one member with `--dynamodb-provided`, and the AWS account ID that it uses.
- * `account` is absent if the member does not serve DynamoDB's API.
+ * One member's DynamoDB settings. `provided` lists what the operator has declared with `--dynamodb-provided`:
+ * `encryption` if the disks are encrypted, and `recovery` if backups are scheduled. `account` is the AWS account ID in
+ * its ARNs. It is absent if the member does not serve DynamoDB's API.
  */
 export type Stated = z.infer<typeof stated>;
 
@@ -21,8 +29,10 @@ const WORDS = {
 };
 
 /**
- * Logs a warning for each table that asks for something which is not provided. Call this before `catalog.follow`, so
- * that existing tables are reported again at each start.
+ * Logs a warning whenever a table begins to ask for encryption at rest or point-in-time recovery, unless that feature
+ * is in `provided`. Kvorum does neither itself: `provided` lists those that the operator has declared, with
+ * `--dynamodb-provided`, to be covered by encrypted disks or scheduled backups. Call this before `catalog.follow` loads
+ * the existing tables, so that these are reported again at each start.
  */
 export function logUnprovided(catalog: Catalog, provided: readonly Provision[], log: Log): void {
   catalog.watch((now, before) => {
@@ -35,8 +45,10 @@ export function logUnprovided(catalog: Catalog, provided: readonly Provision[], 
 }
 
 /**
- * The risk report's warnings about what tables ask for and members do not provide, and about differing account IDs.
- * `reports` has each member's {@link Stated} as JSON.
+ * The warnings about DynamoDB for the cluster's report of risks to the operator. One kind names the tables that ask for
+ * encryption or point-in-time recovery, and the members on which the operator has not declared (with
+ * `--dynamodb-provided`) that disks are encrypted or backups are scheduled. The other says that members use different
+ * AWS account IDs. `reports` has each member's settings ({@link Stated}) as JSON.
  */
 export function statedLines(
   catalog: Pick<Catalog, "all">,

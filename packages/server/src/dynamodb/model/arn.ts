@@ -1,7 +1,7 @@
 /** Amazon's resource names of tables, and of their indexes and streams. */
 
 /**
- * The region and account in an ARN. A cluster serves any region that a client names. Its account ID is derived from the
+ * The region and account in an ARN. A cluster serves any region that a client names. The account ID is derived from the
  * cluster's ID, unless the operator sets one.
  */
 export interface Home {

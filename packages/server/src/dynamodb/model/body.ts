@@ -6,14 +6,15 @@ import { ITEM_BYTES_MAX, NESTING_LEVELS_MAX } from "./limits.js";
 import { itemTooLarge, nestedTooDeeply } from "./values/read.js";
 
 export const ITEMS_EXTENT: Extent = {
-  // Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the request's own fields add a few more.
+  // The limit for the JSON's nesting depth. Each level of an item takes two levels of JSON, as in `{"M":{…}}`, and the
+  // request's own fields add a few more.
   levels: 4 * NESTING_LEVELS_MAX,
-  // The limit for the fields of one object. An item's size limit leaves no room for more distinct names, and no other
-  // map in a request is nearly as large.
+  // The limit for the fields of one object. DynamoDB's limit of 400 KB for an item leaves no room for more distinct
+  // attribute names, and no other map in a request is nearly as large.
   members: 150_000,
   elements: ITEM_BYTES_MAX,
-  // The limit for all fields and elements together. A request has at most 16 MiB, and the shortest attribute value,
-  // {"L":[]}, counts as two parts in eight bytes.
+  // The limit for the number of all object fields and array elements together. A request has at most 16 MiB, and the
+  // shortest attribute value, {"L":[]}, counts as two of them in eight bytes.
   parts: 4 * 1024 * 1024,
 };
 

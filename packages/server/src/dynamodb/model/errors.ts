@@ -71,8 +71,9 @@ export const invalidParameter = (message: string): DynamoError =>
   invalid(`One or more parameter values were invalid: ${message}`);
 
 /**
- * A ValidationException for an action that does not fit its table's schema. In a transaction it becomes a cancellation
- * reason.
+ * A ValidationException for a read or write that does not fit its table's schema, such as one with a key of the wrong
+ * type. It has its own class because a transaction reports it differently: as that action's reason in a
+ * `TransactionCanceledException`.
  */
 export class SchemaMismatch extends DynamoError {
   constructor(message: string) {
@@ -104,7 +105,7 @@ export const echo = (text: string): string =>
 /**
  * A rejection that may be wrong, because it rests only on this member not knowing of something, such as a new table.
  * The member then catches up with a majority, and runs the request again (I520). So an operation may throw this only
- * before it has done anything.
+ * before it has changed anything. If the second run throws it too, the client gets it.
  */
 export class UnconfirmedRefusal extends DynamoError {
   constructor({ type, message }: DynamoError) {

@@ -14,8 +14,8 @@ const notEmpty = text({ min: 1 });
 export const indexName = name;
 
 /**
- * A table's name or its ARN. It also has `constraints`, so that it can check the keys of a map by table, such as
- * `RequestItems`.
+ * The validator for a request field that holds a table's name or its ARN. `constraints` has the texts of the rules for
+ * a name. They are quoted in the error if a table's name is invalid as the key of a map, such as `RequestItems`.
  */
 export const tableName: Shape<string> & { readonly constraints: readonly string[] } = {
   read(json, reading) {
@@ -33,11 +33,15 @@ export const tableCalled = {
 };
 
 /**
- * An item or a key. Its content is checked later, by `readItem`, because Amazon reports errors in values only after
- * those in all bounds and enums.
+ * The validator for a request field that holds an item or a key. It only requires a JSON object. The content is checked
+ * later, by `readItem`, because Amazon reports errors in attribute values only after those in the lengths and enums of
+ * all request fields.
  */
 export const attributeMap: Shape<JsonObject> = { read: asObject };
-/** One attribute value. Its content is checked later, by `readValue`. */
+/**
+ * The validator for a request field that holds one attribute value. It only requires a JSON object. Its content is
+ * checked later, by `readValue`.
+ */
 export const attributeValue: Shape<JsonObject> = { read: asObject };
 
 export const returnConsumedCapacity = oneOf("INDEXES", "TOTAL", "NONE");
@@ -60,7 +64,8 @@ const ConditionalOperator = oneOf("OR", "AND");
 const ExpressionAttributeNames = map(text(), { max: PLACEHOLDERS_MAX });
 
 /**
- * The fields for placeholders alone. The actions of transactions use these, because they accept no legacy parameters.
+ * The request fields that define an expression's placeholders (`#name`, `:value`). They are exported separately for the
+ * actions of transactions, which take expressions, but none of the legacy parameters such as `Expected`.
  */
 export const PLACEHOLDER_MEMBERS = { ExpressionAttributeNames, ExpressionAttributeValues: attributeMap };
 
@@ -97,5 +102,8 @@ export const QUERY_MEMBERS = {
   KeyConditionExpression: text(),
 };
 
-/** A request with any of the fields above that hold expressions, or their legacy equivalents. */
+/**
+ * A request with any of the fields that hold expressions or their placeholders, or with the legacy parameters that
+ * expressions have replaced, such as `Expected`.
+ */
 export type ExpressionMembers = Structure<typeof UPDATE_MEMBERS & typeof SCAN_MEMBERS & typeof QUERY_MEMBERS>;

@@ -1,6 +1,7 @@
 /**
- * Caches a function's result for as long as its argument lives. That is safe because values and expressions are never
- * modified.
+ * Wraps a function so that its result is cached by the identity of its argument, for as long as that object lives. The
+ * argument must not change afterwards, which holds for the attribute values, expressions and table definitions that
+ * this is used with.
  */
 export function remembered<Of extends object, Derived>(derive: (of: Of) => Derived): (of: Of) => Derived {
   const known = new WeakMap<Of, Derived>();

@@ -7,22 +7,25 @@ import { echo, invalid } from "./errors.js";
 import { asArray, asBoolean, asNumber, asObject, asString, type JsonObject, setOwn } from "./json.js";
 
 export interface Shape<T> {
-  /** Reads one value. Throws for a wrong JSON type, and records violated constraints in `reading`. */
+  /**
+   * Validates one JSON value of a request, and returns it typed. A wrong JSON type throws at once. A violated
+   * constraint, such as a length, is only recorded in `reading`, so that one error can list them all.
+   */
   read(json: unknown, reading: ShapeCheck): T;
   readonly required?: boolean;
   /** The message for when this field is missing, if Amazon has a special one. */
   readonly missing?: string;
 }
 
-/** The type of the values that a shape reads. */
+/** The TypeScript type of the value that a `Shape`, the validator of a request field, returns. */
 export type Read<S> = S extends Shape<infer T> ? T : never;
 
 export interface Bounds {
   readonly min?: number;
   readonly max?: number;
   /**
-   * Selects the short form of the error, which Amazon uses for a few fields: it leaves the value out, and spells the
-   * path as the request does.
+   * Selects the short form of the error for a violated bound, which Amazon uses for a few fields: it leaves the value
+   * out, and spells the path as the request does.
    */
   readonly isTerse?: boolean;
 }
@@ -31,13 +34,13 @@ const VIOLATIONS_MAX = 10;
 /** How many elements of one list or map an error message quotes. */
 const SHOWN_MAX = 200;
 /**
- * How many nested values an error message quotes in all. That is more than fits into the length to which `echo` cuts it
- * anyway.
+ * When an error message quotes an invalid list or map, this is the most values that it formats, counted over all
+ * levels. It only bounds the work: `echo` truncates the quoted text, and this many values would not fit into it anyway.
  */
 const SHOWN_PARTS_MAX = 8192;
 /**
- * The limit for the elements of all lists and maps in a request, apart from those inside items. A hundred statements of
- * the maximum length cannot use more parameters.
+ * The limit for the elements of all lists and maps in a request, apart from those inside items. It admits the largest
+ * valid request: a transaction of a hundred PartiQL statements of the maximum length cannot use more parameters.
  */
 const ELEMENTS_MAX = 409_600;
 
@@ -51,7 +54,8 @@ export class ShapeCheck {
   #elements = 0;
 
   /**
-   * Records a violation at the current path. `constraint` is Amazon's text for it, such as "Member must not be null".
+   * Records that `json`, the request field being validated, violates a constraint. Violations beyond `VIOLATIONS_MAX`
+   * are dropped. `constraint` is Amazon's text for it, such as "Member must not be null".
    */
   violated(json: unknown, constraint: string, isTerse = false): void {
     if (this.violations.length === VIOLATIONS_MAX) return;
@@ -138,8 +142,8 @@ export const integer = (bounds: Bounds = {}): Shape<number> => ({
 });
 
 /**
- * A string field. The pattern in `limits` must match the whole text, and is shown in the error message as it is
- * written.
+ * Creates the validator for a string field of a request. The pattern in `limits` must match the whole text, and is
+ * shown in the error message as it is written.
  */
 export function text(limits: Bounds & { readonly pattern?: string } = {}): Shape<string> {
   const { pattern } = limits;
@@ -154,7 +158,10 @@ export function text(limits: Bounds & { readonly pattern?: string } = {}): Shape
   };
 }
 
-/** An enum. The message lists the values in this order. */
+/**
+ * Creates the validator for a string field that must have one of these values. Its error message lists them in the
+ * given order.
+ */
 export const oneOf = <const T extends string>(...values: readonly T[]): Shape<T> => ({
   read(json, reading) {
     const value = asString(json) as T;
@@ -176,8 +183,8 @@ type Lengths = Required<Pick<Bounds, "min" | "max">>;
 
 export interface MapLimits extends Bounds {
   /**
-   * The shape of the map's keys, with the texts of all its constraints, because Amazon's message lists them all, and
-   * not only the violated one.
+   * The validator for the map's keys, with the texts of all its constraints, because Amazon's message lists them all,
+   * and not only the violated one.
    */
   readonly keys?: Shape<string> & { readonly constraints: readonly string[] };
   /** For a map of lists: the bounds of each list's length. */
@@ -215,12 +222,18 @@ function fits(shape: Shape<unknown>, json: unknown): boolean {
 type Members = Readonly<Record<string, Shape<unknown>>>;
 type RequiredNames<M> = { [Name in keyof M]: M[Name] extends { required: true } ? Name : never }[keyof M];
 
-/** The type of the values that `structure(members)` reads. */
+/**
+ * The TypeScript type of the object that the validator `structure(members)` returns. Fields that are not marked as
+ * required are optional in it.
+ */
 export type Structure<M> = { readonly [Name in RequiredNames<M>]: Read<M[Name]> } & {
   readonly [Name in Exclude<keyof M, RequiredNames<M>>]?: Read<M[Name]>;
 };
 
-/** The shape of an object with these fields. Unknown fields are ignored, and `null` counts as absent. */
+/**
+ * Creates the validator for a JSON object, from a validator for each of its fields. Unknown fields are ignored, and
+ * `null` counts as absent.
+ */
 export function structure<M extends Members>(members: M): Shape<Structure<M>> {
   const declared = Object.entries(members).map(([name, shape]) => ({
     name,

@@ -29,15 +29,21 @@ export interface Table {
   readonly streams: readonly Stream[];
   readonly isProtected: boolean;
   /**
-   * Set if encryption was asked for: the KMS key as the request named it. Kvorum encrypts nothing with it
-   * (tables/provisions.ts).
+   * Set if a request has asked for encryption at rest: the KMS key that it named, or else the alias of Amazon's default
+   * key. Kvorum only reports it back, and encrypts nothing with it (tables/provisions.ts).
    */
   readonly encryptionKey?: string | undefined;
-  /** The recovery period in days, if point-in-time recovery is switched on. */
+  /**
+   * The recovery period in days, if a request has switched on point-in-time recovery. Kvorum only reports it back:
+   * taking backups is up to the operator.
+   */
   readonly recoveryDays?: number | undefined;
-  /** This and the following fields are only reported back to clients. Nothing is throttled or billed. */
+  /**
+   * The table's throughput settings. Like the billing and class fields after it, they are only stored and reported back
+   * to clients. Nothing is throttled or billed.
+   */
   readonly capacity: Capacity;
-  /** When the table last switched to on-demand billing (`PAY_PER_REQUEST`). */
+  /** When the table was created with on-demand billing (`PAY_PER_REQUEST`), or last switched to it. */
   readonly onDemandAtMs?: number | undefined;
   readonly tableClass?: string | undefined;
   /** When an update last set `tableClass`. */

@@ -12,8 +12,8 @@ import type { Item } from "../../model/values/value.js";
 import { jsonBytes, RawJson } from "../../../values/json-pieces.js";
 
 /**
- * Serializes a response. Its items stay unparsed, as {@link RawJson}, because the parsed items of one batch could fill
- * the heap.
+ * Serializes a response as JSON. The items in it are given as {@link RawJson}, and their stored bytes are copied
+ * without being parsed, because the parsed items of one batch could fill the heap.
  */
 export const printed = (answer: object): Uint8Array => jsonBytes(answer, Infinity) as Uint8Array;
 
@@ -41,7 +41,8 @@ export function rightsToWrite({
 
 /**
  * A write's `ItemCollectionMetrics`, which only tables with a local index have. The size is a fixed estimate: Kvorum
- * does not have Amazon's limit of 10 GB for an item collection, and so does not measure them.
+ * does not have Amazon's limit of 10 GB for an item collection (all items with one partition key), and so does not
+ * measure them.
  */
 export function collectionMetrics({ table, key }: PlannedWrite): object | undefined {
   if (table.localIndexes.length === 0) return undefined;
@@ -49,8 +50,8 @@ export function collectionMetrics({ table, key }: PlannedWrite): object | undefi
 }
 
 /**
- * The `ItemCollectionMetrics` of several writes: each collection once, under the name or ARN that the request has for
- * its table.
+ * The `ItemCollectionMetrics` of several writes: each item collection (all items with one partition key) once, under
+ * the name or ARN that the request has for its table.
  */
 export function collectionMetricsByTable(writes: readonly { name: string; write: PlannedWrite }[]): object {
   const tables = new Map<string, Map<string, object>>();

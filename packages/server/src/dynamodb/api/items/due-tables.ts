@@ -8,16 +8,18 @@ import type { Context } from "../operation.js";
 
 const UNKNOWN = Number.NEGATIVE_INFINITY;
 /**
- * If the time goes back by more than this, all tables are checked again. Smaller steps are ignored, because the
- * cluster's time is corrected by small steps all the time.
+ * If the clock goes back by more than this, all tables with a TTL attribute are searched for expired items again,
+ * because what was found at the later time may be wrong. Smaller steps are ignored, because the cluster's time is
+ * corrected by small steps all the time.
  */
 const STEP_BACK_MS = 60_000;
 
 export class DueTables {
   readonly #context: Pick<Context, "node" | "catalog">;
   /**
-   * For each table's bucket, a time before which none of its items expires. A table without items that will expire has
-   * no entry.
+   * For each table's bucket, a time before which none of the table's items on this node expires, so that it need not be
+   * searched until then. It is `UNKNOWN` (minus infinity) if it must be looked up again. A table without items that
+   * will expire has no entry.
    */
   readonly #earliestMs = new Map<string, number>();
   readonly #watches: readonly (() => void)[];
@@ -36,13 +38,17 @@ export class DueTables {
     for (const end of this.#watches) end();
   }
 
-  /** The buckets for which {@link isDue} may be true. */
+  /**
+   * The buckets of the tables that may have expired items on this node now. {@link isDue} then checks each of them in
+   * the index.
+   */
   candidates(): string[] {
     const { node, catalog } = this.#context;
     const nowMs = node.functions.earliestMs();
     const { rollbacks } = node.indexes.own;
-    // All tables are checked again if the index was rolled back, or the clock has jumped back. A clock that was years
-    // ahead has skipped items whose expiry time seemed too old to count.
+    // All tables are checked again if the store has rolled back writes, which can bring index entries back unnoticed,
+    // or if the clock has jumped back. Expiry times more than five years ago are ignored, so a clock that was far ahead
+    // has skipped items.
     if (rollbacks !== this.#rollbacks || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
     this.#rollbacks = rollbacks;
@@ -52,7 +58,10 @@ export class DueTables {
     return buckets;
   }
 
-  /** Whether this node's own expiry index for the table has an entry whose time has come. */
+  /**
+   * Whether this node has an expired item of the table, according to its local index of expiry times. This also notes
+   * the earliest expiry, so that the table is not checked again before then, unless the index changes.
+   */
   async isDue(bucket: string): Promise<boolean> {
     const { node, catalog } = this.#context;
     this.#earliestMs.delete(bucket);
@@ -65,8 +74,8 @@ export class DueTables {
     );
     if (lowest === null) return false;
     const atMs = lowest === undefined ? UNKNOWN : expiryMsOf(lowest);
-    // A write during the read has set the time to `UNKNOWN` again, and the read may have missed that write. So its
-    // result is stored only if there was none.
+    // The bucket's entry was deleted before the index was read. If it exists again, a write has changed the index
+    // meanwhile, and has set it to `UNKNOWN`. The read may have missed that write, so its result is then not stored.
     if (!this.#earliestMs.has(bucket)) this.#earliestMs.set(bucket, atMs);
     return lowest !== undefined && atMs <= nowMs;
   }

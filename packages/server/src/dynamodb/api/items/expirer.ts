@@ -21,13 +21,20 @@ export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "c
 }
 
 const LOOK_MS = 1_000;
-/** How many items are deleted at once, before it is the next table's turn. */
+/**
+ * How many expired items one search of a table returns. They are deleted concurrently, and further ones wait until the
+ * other tables have had their turn.
+ */
 const PAGE_ITEMS = 64;
-/** The pause between pages of which nothing could be deleted, so that full disks don't keep the members busy. */
+/**
+ * The pause before the next page of expired items, if the last round has made no progress with deleting them. Without
+ * it, failing deletes, as on full disks, would keep the members busy.
+ */
 const STUCK_MS = 100;
 /**
- * How long after an item's expiry the other owners delete it. They must, because the first owner may lack the item, or
- * may still be building its index.
+ * An expired item is normally deleted by the first of its owners that is alive. The other owners delete it too once it
+ * has been expired for this long, because the first may lack the item, or may still be building its index of expiry
+ * times.
  */
 const OVERDUE_MS = 3_000;
 const NO_BODY = new Uint8Array();
@@ -35,10 +42,16 @@ const NO_BODY = new Uint8Array();
 export class Expirer {
   readonly #options: ExpirerOptions;
   readonly #due: DueTables;
-  /** The cursors of the searches that have further pages, by search and bucket. */
+  /**
+   * Where each unfinished search for expired items continues in the next round. The key is the kind of search (`first`
+   * for the items of which this node is the first live owner, or `others`) and the table's bucket.
+   */
   #cursors = new Map<string, string>();
   #cancel: (() => void) | undefined;
-  /** Whether the last round has made progress: it deleted an item, or found that its expiry had been extended. */
+  /**
+   * Whether the last round has made progress: it deleted an item, or found that its expiry had been extended. If so,
+   * the next page of expired items follows without a pause.
+   */
   #hasAdvanced = false;
   #isStopped = false;
 
@@ -74,7 +87,8 @@ export class Expirer {
         } catch (error) {
           this.#report(table, error);
         }
-        // While this node has a backlog of items for which it is the first owner, it does not step in for others.
+        // An expired item is normally deleted by its first live owner, and the search `others` finds those that another
+        // owner should have deleted. This node skips that search while it is making progress with a backlog of its own.
         if (own === "first" && this.#hasAdvanced && cursors.has(search)) break;
       }
     }
@@ -97,8 +111,9 @@ export class Expirer {
     const { node, catalog } = this.#options;
     const { range, condition } = expiredAt(attribute, node.functions.earliestMs() - (own === "first" ? 0 : OVERDUE_MS));
     const index = expiryIndexId(attribute);
-    // The other owners search from the newest expiry backwards, so that they do not race a first owner that is working
-    // through a backlog from the oldest.
+    // An expired item is normally deleted by its first live owner, which works from the oldest expiry on. The other
+    // owners, which step in for overdue items, search from the newest backwards, so that they do not race it through a
+    // backlog.
     const reverse = own === "others";
     const query = {
       bucket: table.bucket,
@@ -125,8 +140,9 @@ export class Expirer {
     const failed = outcomes.find((outcome) => outcome.status === "rejected");
     if (failed !== undefined) this.#report(table, failed.reason);
     const written = outcomes.flatMap((outcome) => (outcome.status === "fulfilled" ? [outcome.value] : []));
-    // If two members step in for the same first owner, the one that finds items already gone does not count that as
-    // progress, and so slows down.
+    // `undefined` means that the delete's condition failed, as when the item is already gone. In the search for items
+    // that their first owner should have deleted (`reverse`), that suggests that another member is deleting them too.
+    // This one then does not count the page as progress, and so slows down.
     this.#hasAdvanced ||= written.length > 0 && !(reverse && written.includes(undefined));
     return page.cursor;
   }

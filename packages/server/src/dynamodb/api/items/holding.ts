@@ -10,8 +10,8 @@ import { NodeFailure } from "../../../base/node-failure.js";
 import type { Context } from "../operation.js";
 
 /**
- * The parts of a request's context that reads and writes of items need. The deletion of expired items has no request,
- * and builds these itself.
+ * The parts of a request's context that reads and writes of items need. The background deletion of expired items has no
+ * request, and fills in these fields itself.
  */
 export type Calling = Pick<
   Context,
@@ -33,11 +33,14 @@ export type Calling = Pick<
 >;
 
 /**
- * The temporary failures, after which the call is retried here. `stopping` is not among them: a stopping node reports
- * that at once, so that the SDK's retry can reach another node.
+ * The temporary failures after which the DynamoDB API retries a read or write itself, before it responds to the SDK.
+ * `stopping` is not among them: a stopping node reports that at once, so that the SDK's retry can reach another node.
  */
 const PASSING: readonly FailureCode[] = ["quorum-not-met", "overloaded", "transaction-conflict"];
-/** The longest random pause after the first failure. It doubles with each further one. */
+/**
+ * The upper bound of the random pause before a request's first internal retry. The bound doubles with each further
+ * failure, up to `PAUSE_MAX_MS`.
+ */
 const PAUSE_FIRST_MS = 20;
 const PAUSE_MAX_MS = 320;
 
@@ -65,7 +68,8 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
     const take = (outcome: Outcome<T>): void => {
       if (outcome.ok) return resolve(outcome.value);
       const { failure } = outcome;
-      // Here `kind-fixed` means that the table was deleted. Its items' owners may learn that before this member does.
+      // `kind-fixed` says that the bucket is not of the kind that the request expects. For a table's bucket, that means
+      // that the table was deleted. Its items' owners may learn that before this member does.
       if (failure.code === "kind-fixed" && failure.effect === "none") return reject(noSuchTable());
       mayHaveRun ||= failure.effect === "unknown";
       // A lack of memory is not retried: another attempt would read the same large item again.
@@ -85,7 +89,8 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
 }
 
 /**
- * Like {@link held}, for a call that fails once its table or index is deleted. Retrying would not help then, so the
+ * Runs `call` with retries after temporary failures, like {@link held}, but checks before each attempt and after a
+ * final failure that the table and the global index still exist. If one was deleted, retrying would not help, so the
  * request gets the same error as one that has arrived after the deletion.
  */
 export function heldFor<T>(context: Calling, table: Table, index: Index | undefined, call: Call<T>): Promise<T> {
@@ -104,8 +109,9 @@ export function heldFor<T>(context: Calling, table: Table, index: Index | undefi
 }
 
 /**
- * Runs one part of reading a page, and if it succeeds, extends the request's deadline by the time that it took. A page
- * may end only at its limit of items or bytes, so one that is making progress must not time out (I521).
+ * Runs one step of reading a page of a Query, a Scan or a SELECT, and if it succeeds, extends the request's deadline by
+ * the time that it took. A page may end only at its limit of items or bytes, so one that is making progress must not
+ * time out (I521).
  */
 export async function advancing<T>(context: Calling, part: () => Promise<T>): Promise<T> {
   const leftMs = context.deadlineAtMs - context.clock.monotonicMs();

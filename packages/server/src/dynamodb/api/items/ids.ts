@@ -6,7 +6,10 @@ import type { Table } from "../../model/table.js";
 import type { Item } from "../../model/values/value.js";
 import type { Context } from "../operation.js";
 
-/** The key ID of an item. `item` must have been checked against the table's key schema. */
+/**
+ * The bytes that identify an item's record in the cluster, made from its table's bucket, its key and its sort key.
+ * `item` must have been checked against the table's key schema.
+ */
 export function itemId({ primitives }: Pick<Context, "primitives">, table: Table, item: Item): Uint8Array {
   const { key, sort } = namesOfKey(table.key, item);
   return idOf(primitives, table.bucket, key, table.isAvailable ? "ordered" : "ordered-consistent", sort);

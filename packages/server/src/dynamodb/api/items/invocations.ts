@@ -16,8 +16,9 @@ function invocationOf(context: Calling): bigint {
 }
 
 /**
- * The operation ID (idempotency key) of one write of the request. `step` tells apart the writes of one request, which
- * may be of the same item. Call this once for each write, and reuse the result in the API's own retries.
+ * The idempotency key of one write of the request. It is derived from the SDK's invocation ID and the request's body,
+ * so an SDK's retry gets the same one at any node. `step` tells apart the writes of one request, which may be of the
+ * same item. Call this once for each write, and reuse the result in the API's own retries.
  */
 export function operationName(context: Calling, step: number): OperationName {
   const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;
@@ -25,11 +26,12 @@ export function operationName(context: Calling, step: number): OperationName {
 }
 
 /**
- * An upper bound for how long before this request the call's first attempt began; undefined if this is the first
- * attempt.
+ * If this request may be an SDK's retry: how far back, in milliseconds, its first attempt must be looked for. Undefined
+ * if the SDK marks it as the first attempt, or sends no invocation ID, without which retries cannot be recognized.
  */
 export function earlierAttemptsMs({ invocationId, attempt = Infinity }: Calling): number | undefined {
-  // An SDK does not say when its first attempt began, so the bound is the whole time for which writes are remembered.
+  // An SDK does not say when its first attempt began, so the bound is the whole time for which deduplication records
+  // are kept.
   return invocationId === undefined || attempt <= 1 ? undefined : limits.operationMemoryMs;
 }
 

@@ -8,7 +8,10 @@ import type { Context } from "../operation.js";
 import { inStep } from "../steps.js";
 import { fetchItem } from "./single.js";
 
-/** What a request keeps of an item: `bytes` is its memory, and `size` is what counts toward the response's limit. */
+/**
+ * The two sizes of an item that a batch has read. `bytes` is the memory that the request holds for it, which counts
+ * against the node's budget. `size` is what counts toward the size limit of the response.
+ */
 interface Kept {
   readonly bytes: number;
   readonly size: number;
@@ -18,7 +21,10 @@ export const noRoom = (): NodeFailure => new NodeFailure(NO_ROOM_TO_READ);
 
 export const sourceOf = (tables: readonly Table[]): string => [...new Set(tables.map(({ bucket }) => bucket))].join();
 
-/** Sets up the memory accounting for reading several items. `tables` has the table of each item. */
+/**
+ * Sets up the accounting by which a request that reads several items stays within the node's memory budget for reads.
+ * `tables` has the table of each item. No further read begins once the response has `answerBytesMax`.
+ */
 export function readingOf(context: Context, tables: readonly Table[], answerBytesMax: number): RequestReads {
   const { deadlineAtMs } = context;
   const source = sourceOf(tables);
@@ -26,8 +32,9 @@ export function readingOf(context: Context, tables: readonly Table[], answerByte
 }
 
 /**
- * Reads one item as soon as the request's memory allows, and returns what `keep` makes of it. Undefined if earlier
- * items have already filled the response.
+ * Reads one of a request's several items, as soon as the node's memory budget for reads has room for it. Returns the
+ * result of `keep`, which turns the stored JSON into what the response needs. Undefined if earlier items have already
+ * filled the response.
  * @throws NodeFailure, also if there is no memory for the item
  */
 export async function fetchInTurn<T extends Kept>(

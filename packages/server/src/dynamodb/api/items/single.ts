@@ -13,7 +13,11 @@ import { type Calling, held, heldFor } from "./holding.js";
 import { itemId } from "./ids.js";
 import { answerForgotten, earlierAttemptsMs, operationName } from "./invocations.js";
 
-/** The item as it is stored. In a consistent table the read is linearizable. `key` must have been checked. */
+/**
+ * Reads an item, and returns its stored JSON, or undefined if there is none. In a strongly consistent table the read is
+ * linearizable. In an eventually consistent one, concurrent versions are merged. `key` must have been checked against
+ * the table's key schema.
+ */
 export async function fetchItem(context: Calling, table: Table, key: Item): Promise<Uint8Array | undefined> {
   const { node } = context;
   const id = itemId(context, table, key);
@@ -33,15 +37,17 @@ async function fetchMerged(context: Calling, table: Table, id: Uint8Array): Prom
   const { bytes, isOpen } = await computed(primitives, SHOW_ITEM, { versions: versionsOf(state) });
   if (state.siblings.length > 1 && !isOpen && isFromQuorum && hasOnlyValues(table.bucket, state)) {
     const operation = { function: STORE_MERGE, argument: table.bucket };
-    // The merge is stored in the background, and a failure is ignored, because the next read tries again.
+    // The item's concurrent versions merge without a conflict, so their merge is written back in their place. That
+    // happens in the background, and a failure is ignored, because the next read tries again.
     node.functions.run(node.request(id, context.options("write")), operation, undefined, () => {});
   }
   return bytes;
 }
 
 /**
- * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. `step` numbers the
- * writes of a request that may name an item twice.
+ * Writes one item. In a strongly consistent table, a retry gets the result of its first attempt. `step` goes into the
+ * write's idempotency key. It must differ between two writes of the same item in one request, or the second would count
+ * as a retry of the first.
  */
 export async function writeItem(context: Calling, write: PlannedWrite, step = 0): Promise<Written> {
   const { node, clock } = context;
@@ -51,8 +57,9 @@ export async function writeItem(context: Calling, write: PlannedWrite, step = 0)
   const name = operationName(context, step);
   const earlierMs = earlierAttemptsMs(context);
   // An increment's first attempt goes to the item's first owner. If the same request is sent twice, both copies then
-  // arrive at one owner, which can recognize the duplicate. Calls that share a fixed invocation ID meet there too, and
-  // would otherwise be counted as one increment (I611).
+  // arrive at one owner, which can recognize the duplicate. Separate calls that have the same invocation ID, because a
+  // test has fixed the SDK's UUID generator, meet there too. At different owners they would be counted as one increment
+  // (I611).
   const prefersFirstOwner = table.isAvailable && earlierMs === undefined && hasIncrement(rules.update ?? []);
   const operation = table.isAvailable
     ? { function: MERGE_ITEM, argument: mergingOf(write), name, prefersFirstOwner }

@@ -40,19 +40,29 @@ export interface Committed {
   readonly isReplayed: boolean;
 }
 
-/** What a transaction's record keeps for later attempts, as JSON. */
+/**
+ * The outcome of a DynamoDB transaction, which is stored as JSON in the transaction's record, so that a retry gets the
+ * same response.
+ */
 interface Kept {
-  /** Identifies the SDK's call that ran the transaction. */
+  /**
+   * The idempotency key of the SDK call that ran the transaction, in hex. It tells a retry of that call from a new call
+   * with the same `ClientRequestToken`.
+   */
   readonly invocation: string;
-  /** Identifies the single request that ran it, if that request was marked as a first attempt. */
+  /**
+   * A random ID of the very request that ran the transaction. It is set only if a test has fixed the SDK's invocation
+   * ID, and the request was marked as a first attempt. It then tells separate calls apart, although their `invocation`
+   * is equal.
+   */
   readonly first?: string | undefined;
   readonly reasons?: readonly Reason[];
   readonly usages?: readonly (Usage | null)[];
 }
 
 /**
- * Matches the start of the JSON of a cancelled transaction's {@link Kept}, and captures its invocation. This avoids
- * parsing its reasons, which may hold megabytes of items.
+ * Matches the start of a transaction's stored outcome ({@link Kept}) if the transaction was cancelled, and captures the
+ * ID of the SDK call that ran it. This avoids parsing the cancellation reasons, which may hold megabytes of items.
  */
 const CANCELLED_BY = /^\{"invocation":"(\w+)","reasons"/;
 const INNOCENT: Reason = { Code: "None" };
@@ -63,8 +73,9 @@ const CONFLICT: Reason = { Code: "TransactionConflict", Message: "Transaction is
  */
 const STORED_BYTES_MAX = 8 * TRANSACTION_BYTES_MAX;
 /**
- * The limit for the JSON of all items in a cancellation's reasons. The transaction's record stores them together, as
- * one value.
+ * A cancelled transaction can return, in its `CancellationReasons`, the items whose conditions have failed. This is the
+ * limit for the JSON of all those items. It is needed because the transaction's record stores them together, as one
+ * value.
  */
 const SHOWN_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
@@ -78,8 +89,8 @@ export function cancelled(reasons: readonly Reason[]): DynamoError {
 }
 
 /**
- * Plans each step of a transaction. A step that does not fit its table's schema cancels the transaction; other errors
- * are thrown as they are.
+ * Runs `plan`, which validates a step and prepares its read or write, for each step of a transaction. A step that does
+ * not fit its table's schema cancels the transaction; other errors are thrown as they are.
  *
  * @param blamed Which of the unfit steps get a cancellation reason. Amazon names all of them for PartiQL statements,
  * but only the first for other actions.
@@ -119,8 +130,8 @@ export async function writeTogether(
   clientToken: string | undefined,
   name = operationName(context, 0),
 ): Promise<Committed> {
-  // An SDK generates both the token and the invocation ID at random, so they are equal only if a test has fixed its
-  // generator. All calls then have the same token, so it is ignored.
+  // An SDK generates both the `ClientRequestToken` and its own invocation ID as random UUIDs, so they are equal only if
+  // a test has fixed its generator. All calls then have the same token, so it is ignored.
   const token = clientToken === context.invocationId ? undefined : clientToken;
   const { node, primitives, accessKeyId } = context;
   const ids = idsOf(context, writes);
@@ -137,8 +148,8 @@ export async function writeTogether(
     function: WRITE_ITEM,
     steps: writes.map((argument, at) => ({ id: ids[at] as Uint8Array, argument })),
     answerOf: (outcomes: Outcomes) => printed({ ...keptOf(invocation, outcomes), first }),
-    // A token protects only a transaction that took effect. If the stored outcome is a cancellation of another call,
-    // this call runs the transaction again.
+    // A `ClientRequestToken` prevents a second run only of a transaction that took effect. If the outcome stored under
+    // it says that an earlier, separate call was cancelled, this call runs the transaction again.
     isOutdated(answer: Uint8Array): boolean {
       const [, by = invocation] = CANCELLED_BY.exec(textOf(answer.subarray(0, 64))) ?? [];
       return by !== invocation;
@@ -149,7 +160,8 @@ export async function writeTogether(
   ).catch((error: unknown) => rethrow(error, writes.length, earlierAttemptsMs(context) !== undefined));
   const { reasons, usages = [], ...kept } = await keptIn(answer);
   // This request says that it is a first attempt, but another request with its invocation ID has run the transaction.
-  // As with a single write, it must not be taken for a retry of that one (I611).
+  // That happens if a test has fixed the SDK's invocation IDs. This request is then a separate call, and must not be
+  // taken for a retry of the other (I611).
   if (name.spareId !== undefined && kept.invocation === invocation && kept.first !== first) {
     if (kept.first !== undefined)
       return writeTogether(context, writes, token, node.functions.nameOfCall(name.spareId, false));
@@ -157,8 +169,9 @@ export async function writeTogether(
   }
   if (reasons !== undefined) throw cancelled(reasons);
   const isReplayed = kept.invocation !== invocation;
-  // A transaction's writes cost twice the usual units. A replay is charged as a read instead, and the item's size for
-  // that is taken from the step's write units, each of which is 1 KB.
+  // A transaction's writes cost twice the usual units. A replay (a new call with the `ClientRequestToken` of a
+  // committed transaction) is charged as a read instead, and the item's size for that is taken from the step's write
+  // units, each of which is 1 KB.
   const charged = ({ table, indexes }: Usage): Usage =>
     isReplayed ? unitsOf(2 * readUnits(table * 1024, true)) : { table: 2 * table, indexes };
   return { usages: usages.map((usage) => (usage === null ? undefined : charged(usage))), isReplayed };
@@ -177,8 +190,8 @@ function keptOf(invocation: string, outcomes: Outcomes): Kept {
     const json = itemShownIn(outcome.failure);
     if (json === undefined) return reasonOf(errorIn(outcome.failure) as DynamoError);
     shownBytes += Buffer.byteLength(outcome.failure.detail);
-    // An item that does not fit gives an error as its reason. If the reason just left the item out, the client would
-    // conclude that it does not exist.
+    // If the items of failed conditions together exceed the size limit, this step's cancellation reason becomes an
+    // error that says so. If the reason just left the item out, the client would conclude that it does not exist.
     if (shownBytes > SHOWN_BYTES_MAX) return reasonOf(invalid(ANSWER_TOO_LARGE));
     return { ...reasonOf(conditionFailed(undefined)), Item: new RawJson(Buffer.from(json)) };
   });
@@ -189,14 +202,18 @@ const keptIn = async (answer: Uint8Array): Promise<Kept> =>
   (answer.length > JSON_PIECE_BYTES ? await withPauses(parsingBody(answer)) : JSON.parse(textOf(answer))) as Kept;
 
 /**
- * The parts of a write that must be equal in two requests with the same token. The table's definition and the order of
- * a map's fields are not among them, because both may change between the requests.
+ * The parts of a transaction's write that are hashed, to detect a `ClientRequestToken` that is reused for a different
+ * transaction. The table's definition and the order of a map's fields are not among them, because both may change
+ * between the requests.
  */
 function meaningOf({ table, given, rules: { action, condition, update, isMetered } }: PlannedWrite): unknown {
   return [table.name, action, decodeItem(given), condition ?? null, update ?? null, isMetered === true];
 }
 
-/** Reads the items as of one moment, in their stored form. The keys must have been checked. */
+/**
+ * Reads the items atomically, and returns the stored JSON of each, or undefined for a missing one. The keys must have
+ * been checked against their tables' schemas.
+ */
 export async function fetchTogether(
   context: Context,
   reads: readonly { readonly table: Table; readonly key: Item }[],
@@ -248,8 +265,9 @@ function expressionBytes({ rules: { condition, update = [] } }: PlannedWrite): n
 }
 
 /**
- * The total size of the items and of `more` if it exceeds the limit for a transaction; otherwise undefined. An item's
- * size is never above the length of its JSON, so most items need not be measured.
+ * Adds up the sizes of the stored `items` by Amazon's rules, and the further byte counts in `more`. Returns the total
+ * if it exceeds the limit for a transaction, and otherwise undefined. An item's size is never above the length of its
+ * JSON, so the items are measured only if those lengths exceed the limit.
  */
 async function oversizeOf(
   context: Context,

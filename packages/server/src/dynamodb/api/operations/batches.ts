@@ -93,8 +93,8 @@ export const batchGetItem: Operation = async (json, context) => {
 };
 
 /**
- * One item's part of a response. `bytes` is the length of its JSON. `size` and `wholeSize` are its sizes by Amazon's
- * rules, after the projection and before it.
+ * One item's part of the response to a BatchGetItem. `bytes` is the length of its JSON. `size` and `wholeSize` are its
+ * sizes by Amazon's rules, after the projection and before it.
  */
 interface Shown {
   readonly json: RawJson | undefined;
@@ -163,8 +163,8 @@ function changeOf(
 }
 
 /**
- * Plans one write of a batch. An item's key is first checked on its own, because in a batch Amazon reports a wrong one
- * with the message for a key, and not with that for an item.
+ * Validates and encodes one write of a BatchWriteItem. A put's key attributes are first checked on their own, because
+ * in a batch Amazon reports wrong ones with the message that GetItem has for a wrong key, and not with PutItem's.
  */
 function planned(table: Table, change: WriteRequest): PlannedWrite {
   if (change.action === "put") checkKey(table.key, keyOf(table.key, change.item));
@@ -177,16 +177,17 @@ function mayHaveRun(context: Context, error: unknown): boolean {
 }
 
 /**
- * Whether the table was deleted while the batch ran. Its items are then reported as unprocessed, because failing the
- * batch with this error would imply that the writes to other tables had not happened.
+ * Whether a write has failed because its table was deleted while the batch ran. Its items are then reported as
+ * unprocessed, because failing the batch with this error would imply that the writes to other tables had not happened.
  */
 function isTableGone(error: unknown): boolean {
   return error instanceof DynamoError && error.type === "ResourceNotFoundException";
 }
 
 /**
- * Waits for all calls, and returns their outcomes. Throws if none has succeeded, or if one has failed with anything but
- * a failure of the node or a deleted table.
+ * Waits for all reads or writes of a batch, and returns their outcomes. Throws if none has succeeded, or if one has
+ * failed with anything but a `NodeFailure` (such as a missed quorum) or a deleted table, whose items can be reported as
+ * unprocessed.
  */
 async function someOf<T>(calls: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   const outcomes = await Promise.allSettled(calls);

@@ -31,8 +31,9 @@ const ITEM_END = Buffer.from("}");
 const NO_MEMBERS = Buffer.from("{}");
 
 /**
- * Every read of a strongly consistent table is linearizable, so `ConsistentRead` changes only the capacity units that
- * are reported.
+ * The operation GetItem. Every read of a strongly consistent table is linearizable, and an eventually consistent table
+ * is read in the same way with or without `ConsistentRead`. So that flag changes only the capacity units that are
+ * reported.
  */
 export const getItem: Operation = async (json, context) => {
   const request = readRequest(GET, json);

@@ -39,8 +39,8 @@ const ReturnConsumedCapacity = members.returnConsumedCapacity;
 const SINGLE = structure({
   ...GIVEN,
   ConsistentRead: boolean,
-  // The limit is four times Amazon's. Kvorum's token holds up to 15 KB of keys, and JSON escapes and base64 can turn
-  // each of those bytes into eight.
+  // The limit on the length of `NextToken` is four times Amazon's. The one that Kvorum issues holds up to 15 KB of
+  // keys, and JSON escapes and base64 can turn each of those bytes into eight.
   NextToken: text({ min: 1, max: 131_072 }),
   Limit: integer({ min: 1 }),
   ReturnConsumedCapacity,
@@ -62,7 +62,7 @@ const isSelect = (statement: Statement): statement is Select => statement.kind =
 const parametersOf = ({ Parameters = [] }: Given, allowance = new Allowance()): AttributeValue[] =>
   Parameters.map((json) => readParameter(json, allowance));
 
-/** A table may also be named by its ARN. */
+/** Whether the text can name a table or an index in a PartiQL statement: it is a valid name, or begins like an ARN. */
 const isNameOrArn = (text: string): boolean => isName(text) || text.startsWith("arn:");
 
 function parse(source: string, parameters: readonly AttributeValue[]): Statement {
@@ -125,7 +125,10 @@ export const executeStatement: Operation = async (json, context) => {
   return printed({ Items: attributes === undefined ? [] : [shownItem(attributes)], ConsumedCapacity: capacity(usage) });
 };
 
-/** A statement of a batch that has passed its checks. */
+/**
+ * A PartiQL statement of a batch that has been validated against its table, and is ready to run. `table` and `key` name
+ * its item, so that a batch which names one twice can be rejected.
+ */
 interface CheckedStatement {
   readonly table: Table;
   readonly key: Item;
@@ -148,13 +151,14 @@ function readStep(context: Context, table: Table, key: Item, select: Select, giv
 }
 
 /**
- * Returns the error if it concerns only one statement, and throws otherwise. A failure of the cluster thus fails the
- * whole batch. The SDK then retries it, and deduplication keeps any write from running twice.
+ * Handles an error from one PartiQL statement of a batch. If it concerns only that statement, as a failed condition
+ * does, it is returned for the statement's own entry in the response. Otherwise it is thrown. A failure of the cluster
+ * thus fails the whole batch. The SDK then retries it, and deduplication keeps any write from running twice.
  */
 function ownError(error: unknown): DynamoError {
   if (error instanceof DynamoError && error.status === 400 && error.type !== "SerializationException") return error;
-  // A transaction conflict stays the statement's own error. No SDK retries a batch that fails with one, and the
-  // application would conclude that no statement had run.
+  // A conflict with a running transaction is reported for this statement alone. No SDK retries a batch that fails with
+  // one, and the application would conclude that no statement had run.
   if (error instanceof NodeFailure && error.problem.code === "transaction-conflict" && error.problem.effect === "none")
     return new DynamoError("TransactionConflictException", error.problem.detail);
   if (error instanceof NodeFailure && error.problem.code === "idempotency-mismatch")
@@ -175,8 +179,8 @@ export const batchExecuteStatement: Operation = async (json, context) => {
     context,
     Statements,
     (given): (CheckedStatement & { readonly name: string }) | { readonly refusal: object } => {
-      // An error has a `TableName` only if the statement has got as far as becoming an operation on an item, as at
-      // Amazon.
+      // As at Amazon, a statement's error in the response has a `TableName` only if it arose after the statement was
+      // parsed, and its table and key were found.
       let TableName: string | undefined;
       try {
         const statement = parseAlone(given);
@@ -198,7 +202,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
   if (kinds.size > 1) throw invalid("Read and write requests together in the same batch is not supported.");
   const checked = steps.filter((step) => "run" in step);
   checkDistinct(context, checked);
-  // The response needs no size limit, because the items of so few statements cannot reach one.
+  // The response needs no size limit: a batch has at most 25 statements, and each returns at most one item.
   const reading = readingOf(
     context,
     checked.map(({ table }) => table),

@@ -18,9 +18,15 @@ const RIGHTS = ["read", "list"] as const;
 const STREAMS_MAX = 100;
 const RECORDS_MAX = 1_000;
 const RECORDS_BYTES_MAX = 1024 * 1024;
-/** How long the shard of a disabled stream stays open, so that changes which are still on their way can arrive. */
+/**
+ * How long after a table's stream is disabled its shard is still reported as open, so that changes which are still on
+ * their way can arrive.
+ */
 const CLOSING_MS = 5_000;
-/** How far in the future a client's `Timestamp` may be. Amazon accepts half a second, and rejects five seconds. */
+/**
+ * How far ahead of this node's clock the `Timestamp` of a GetShardIterator may be. Amazon accepts half a second, and
+ * rejects five seconds.
+ */
 const AHEAD_MS_MAX = 3_000;
 
 const streamArn = text({ min: 37, max: 1024 });
@@ -51,7 +57,7 @@ const GET_RECORDS = structure({
   Limit: integer({ min: 1, max: RECORDS_MAX }),
 });
 
-/** A stream with its table. */
+/** A table's stream of changes, together with that table and the names and position that requests need to read it. */
 interface Found extends Stream {
   readonly table: Table;
   readonly arn: string;
@@ -164,9 +170,10 @@ async function placeOf(context: Context, stream: Found, number: string, isAfter:
   const foreign = invalid(`Invalid SequenceNumber: ${number} does not belong to the shard ${stream.shardId}`);
   if (position === undefined) throw foreign;
   if (position.page <= stream.start.page) return seek(context, stream, horizonMs(context));
-  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. Only its age then
-  // shows that a sequence number once belonged to a record. Such a reader must get `TrimmedDataAccessException`,
-  // because it may have missed later records.
+  // A shard that gets no writes for a day expires entirely, and later starts again at higher numbers. A sequence number
+  // from before then lies beyond the empty shard's end, and only the time that it encodes tells it from one that was
+  // never valid. A reader that brings it must get `TrimmedDataAccessException`, because it may have missed later
+  // records.
   const isOld = position.page < firstPageAt(horizonMs(context));
   if (position.page > end.page) throw isOld && end === stream.start ? trimmed() : foreign;
   const { records, next } = await read(context, stream, position, 1);

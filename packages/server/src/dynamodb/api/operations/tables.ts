@@ -33,8 +33,8 @@ const UPDATE_RECOVERY = structure({
 });
 
 /**
- * The limit on tables, which is Amazon's default quota. Each table also counts as one of the cluster's buckets with
- * settings.
+ * The limit on tables, which is Amazon's default quota. Each table is also a bucket with settings, and so counts toward
+ * the cluster's separate limit on those.
  */
 const TABLES_MAX = 2_500;
 
@@ -163,8 +163,8 @@ interface Changed {
 }
 
 /**
- * Applies `edit` to the table of that name or to its tags. It takes effect only once, however often the request is
- * retried.
+ * Creates, changes or deletes the table `name`: `edit` gets its current definition and tags, and returns the new ones.
+ * An SDK's retries of the request are recognized by their invocation ID, so that the change takes effect only once.
  */
 export async function change(context: Context, name: string, edit: (before: Named) => Named): Promise<Changed> {
   const { registry, deadlineAtMs, obstacle, requester } = context;

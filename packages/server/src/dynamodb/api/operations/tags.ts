@@ -1,6 +1,6 @@
 /**
  * The operations on tags. Tags are stored only in the table's register (catalog/registry.ts), and not in each node's
- * catalog, so reading them needs a majority too.
+ * catalog, so even reading them needs a majority of that register's owners.
  */
 import { DynamoError, invalid, invalidParameter } from "../../model/errors.js";
 import { list, readRequest, required, structure, text } from "../../model/shapes.js";
@@ -45,7 +45,10 @@ async function retag(context: Context, arn: string, edit: (tags: Tags) => Tags):
   return new Uint8Array();
 }
 
-/** Requires an ARN. The operations on tags do not accept a table's plain name, as the others do. */
+/**
+ * Returns `arn`, but throws unless it begins like an ARN. Unlike other operations, those on tags do not accept a
+ * table's plain name.
+ */
 function onlyArn(arn: string): string {
   if (arn.startsWith("arn:")) return arn;
   throw invalidParameter(`ARNs must start with 'arn:': ${arn}`);

@@ -18,8 +18,8 @@ import { inStep } from "../steps.js";
 
 const CANDIDATES = { first: 1_250, max: 10_000 };
 /**
- * How many items are read at once. The first batch is small, and the sizes of its items decide how large later ones may
- * be.
+ * A strongly consistent Query of a local index reads each item that the index lists separately. This is how many such
+ * reads run concurrently: `first` while no item's size is known, and later as many as would fill a page, up to `max`.
  */
 const READS_AT_ONCE = { first: 8, max: 64 };
 
@@ -28,8 +28,9 @@ export function placeOf(table: Table, index: Index, item: Item): IndexPlace {
 }
 
 /**
- * Fills `first` with the page's items. Returns false if the owners cannot guarantee that their list of candidates is
- * complete, and `first` must then be discarded.
+ * Runs a strongly consistent Query of a local index. The owners list the *candidates*, the items that may be in the
+ * range. Each is then read, and offered to `first`, which keeps those that form the page. Returns false if the owners
+ * cannot guarantee that their list is complete, and `first` must then be discarded.
  */
 export async function fillFromCandidates(
   context: Context,
@@ -65,8 +66,9 @@ export async function fillFromCandidates(
       await advancing(context, () => offer(candidates.names.slice(at, (at += count))));
     }
     if (candidates.cursor === null) return true;
-    // The next, longer list starts from the same place, until it has the maximum length. An item may have moved
-    // meanwhile from beyond the shorter list into it.
+    // The page is not complete, so a longer list of candidates is requested. It starts from the same place as the last
+    // one, because a write may meanwhile have moved an item from beyond the shorter list into it. Only a list of the
+    // maximum length is continued by its cursor.
     if (limit === CANDIDATES.max) cursor = candidates.cursor;
     limit = Math.min(CANDIDATES.max, 4 * limit);
   }

@@ -13,7 +13,10 @@ import { storedItems } from "./sources.js";
 
 export interface PageRead {
   readonly page: Page;
-  /** The `LastEvaluatedKey`. It is set only if a limit has ended the page. */
+  /**
+   * The `LastEvaluatedKey`, after which the next page begins. It is set only if a limit on items or bytes has ended the
+   * page, even if no item follows.
+   */
   readonly lastKey: Item | undefined;
 }
 

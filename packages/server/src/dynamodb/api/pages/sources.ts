@@ -16,7 +16,7 @@ import { inStep } from "../steps.js";
 import { fillFromCandidates, placeOf } from "./local-index.js";
 
 type Batches = AsyncIterable<readonly Uint8Array[]>;
-/** How many more items the reader can use. */
+/** Returns how many more items the page that is being filled can take, so that the next batch asks for no more. */
 type Room = () => number;
 
 const BATCH_ITEMS_MAX = 1_000;
@@ -26,8 +26,9 @@ export function storedItems(context: Context, selection: Selection, room: Room):
   if (index === undefined)
     return range === undefined ? scanned(context, selection, room) : ranged(context, selection, range, room);
   if (isGlobal(index)) return indexed(context, selection, index, room);
-  // Every scan of a local index reads the table itself: a strongly consistent one has to, and the others must have the
-  // same order. The index may leave most items out, so each batch is larger than the one before.
+  // Every Scan of a local index reads the table itself. A strongly consistent Scan has to, and an eventually consistent
+  // one must return the items in the same order. The index may leave most items out, so each batch is larger than the
+  // one before.
   let batchCount = 0;
   if (range === undefined) return scanned(context, selection, () => room() * 4 ** batchCount++);
   return isConsistent ? sortedNow(context, selection, index, range) : indexed(context, selection, index, room);
@@ -81,8 +82,9 @@ function indexed(context: Context, selection: Selection, index: Index, room: Roo
 }
 
 /**
- * The items of a strongly consistent Query of a local index. It reads the candidates that the owners list, or all items
- * of the partition key if that list may be incomplete.
+ * The items of a strongly consistent Query of a local index. The owners list the items that may be in the range, and
+ * each is read and sorted by its current index key. If that list may be incomplete, all items of the partition key are
+ * read instead.
  */
 async function* sortedNow(context: Context, selection: Selection, index: Index, range: KeyRange): Batches {
   const { key = "", ...query } = queryOf(selection, index);

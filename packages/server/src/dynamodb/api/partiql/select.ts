@@ -29,12 +29,15 @@ export interface Paging {
 export interface Rows {
   readonly rows: readonly RawJson[];
   readonly usage: Usage;
-  /** The `LastEvaluatedKey`. It is set only if a limit has ended the page. */
+  /**
+   * The `LastEvaluatedKey`, the key of the last item that was read. It can be set only if a limit has ended the page.
+   * The next page is requested with `nextToken`, and not with this.
+   */
   readonly lastKey: Item | undefined;
   readonly nextToken: string | undefined;
 }
 
-/** What a `NextToken` holds, as JSON in base64. */
+/** Where the next page of a PartiQL SELECT begins. The client gets it as the `NextToken`, as JSON in base64. */
 interface Position {
   /**
    * A hash of the statement with its parameters, and of its table's ID, so that the token is valid for no other
@@ -92,7 +95,10 @@ export async function readRows(context: Context, select: Select, paging: Paging)
   };
 }
 
-/** The primary key that the range selects, if it fixes all of the table's key attributes. */
+/**
+ * The primary key that the range selects, if it fixes all of the table's key attributes, so that the one item can be
+ * read directly. Undefined otherwise, and for any read of an index.
+ */
 function keyIn({ table, index, range }: Selection): Item | undefined {
   const values = range === undefined || index !== undefined ? [] : [...range.hash, ...range.equal];
   const attributes = attributesOf(table.key);
@@ -101,8 +107,9 @@ function keyIn({ table, index, range }: Selection): Item | undefined {
 }
 
 /**
- * Reads a page of one key range. Unlike a Query, it returns no `lastKey` if the page ends at the last key that the
- * range can hold, which saves an empty page. Undefined if earlier keys have already filled the response.
+ * Reads a page of one of a SELECT's key ranges. Unlike a Query, it returns no `lastKey` if the page ends at the last
+ * key that the range can hold, which saves an empty page. Undefined if the range is a single key, and the items that
+ * were read before it have already filled the response.
  */
 async function readRange(context: Context, reading: RequestReads, selection: Selection): Promise<PageRead | undefined> {
   const { table, index, range, isReverse } = selection;

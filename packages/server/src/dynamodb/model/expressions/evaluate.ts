@@ -66,8 +66,8 @@ function passes(op: Test["op"], values: readonly Found[]): boolean {
 const comparisonsOf = remembered((a: AttributeValue) => remembered((b: AttributeValue) => equalValues(a, b)));
 
 /**
- * Compares two values. The result is cached for lists, maps and sets, because an expression can compare the same two
- * large values hundreds of times.
+ * Whether two attribute values are equal. If `a` is a list, a map or a set, the result is cached, because an expression
+ * can compare the same two large values hundreds of times.
  */
 function areEqual(a: AttributeValue, b: Found): boolean {
   return b === undefined || (a.L ?? a.M ?? membersOf(a)) === undefined ? equalValues(a, b) : comparisonsOf(a)(b);

@@ -6,7 +6,10 @@ import { Tokens } from "./tokens.js";
 import type { Path } from "./tree.js";
 
 export abstract class Grammar extends Tokens {
-  /** The number of operators and functions parsed so far, which Amazon limits. */
+  /**
+   * The number of operators and functions parsed so far in an expression. It is counted because Amazon rejects an
+   * expression with too many.
+   */
   protected operators = 0;
 
   /** Parses a condition that has no AND, OR or NOT outside parentheses. */

@@ -4,11 +4,14 @@ import { checkKeyValue, type KeyAttribute, type KeySchema } from "../values/keys
 import { type KeyValue, typeOf } from "../values/value.js";
 import type { Condition, KeyCondition, KeyTerm, Test } from "./tree.js";
 
-/** The keys that a Query reads. */
+/**
+ * The keys that a Query reads. HASH attributes form the partition key, and RANGE attributes the sort key. A global
+ * index may have several of each.
+ */
 export interface KeyRange {
   /** The values of all HASH attributes, in the order of the schema. */
   readonly hash: readonly KeyValue[];
-  /** The values that the first RANGE attributes must equal. */
+  /** The values that the first RANGE (sort key) attributes must equal, in the order of the schema. */
   readonly equal: readonly KeyValue[];
   /** The condition on the next RANGE attribute after those in `equal`. Its operator is never `=`. */
   readonly last?: KeyTerm;
@@ -60,7 +63,9 @@ function termOf(op: KeyTerm["operator"], { operands }: Test): KeyTerm {
 }
 
 /**
- * Throws unless the condition fixes all HASH attributes and the first RANGE attributes, and bounds at most the next.
+ * Turns a Query's key condition into the range of keys that it selects. Throws unless the condition has an equality on
+ * each HASH (partition key) attribute. It may also name the first RANGE (sort key) attributes, of which only the last
+ * may have another comparison. All values must be valid for their attributes.
  */
 export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange {
   const attributes = schema.hash.length + schema.range.length;
@@ -90,7 +95,10 @@ export function keyRangeOf(condition: KeyCondition, schema: KeySchema): KeyRange
   return last === undefined ? { hash, equal } : { hash, equal, last };
 }
 
-/** Requires an equality on each RANGE attribute before the last one that the condition names. */
+/**
+ * Checks a key condition against `attributes`, the parts of a sort key in their order. Each part before the last one
+ * that the condition names must have an equality, because only then do the selected keys form one range.
+ */
 function checkLeftToRight(condition: KeyCondition, attributes: readonly KeyAttribute[]): void {
   const terms = attributes.map(({ name }) => condition.find((term) => term.name === name));
   const last = terms.findLastIndex((term) => term !== undefined);

@@ -73,7 +73,10 @@ function checkCall({ name, args }: Call, kind: "a condition" | "an update"): voi
   throw invalid(`${problem}; function: ${name}`);
 }
 
-/** Checks the operands whose type is known without an item. */
+/**
+ * Throws if an operand of the operator or function `name` has a type that `fits` rejects. Only literal values and
+ * `size(…)` are checked, because the type at a path is not known without the item.
+ */
 function checkTypes(name: string, operands: readonly (Operand | Term)[], fits: (type: ValueType) => boolean): void {
   for (const operand of operands) {
     const type = "value" in operand ? typeOf(operand.value) : "size" in operand ? "N" : undefined;
@@ -158,7 +161,10 @@ function checkBounds(low: AttributeValue, high: AttributeValue): void {
   throw invalid(`The BETWEEN operator requires ${need}; ${bounds}`);
 }
 
-/** @param operand The right side of a SET, the value of an ADD or a DELETE, or nothing for a REMOVE. */
+/**
+ * Builds one action of an update from its parsed parts, and throws if the operand's type cannot fit.
+ * @param operand The right side of a SET, the value of an ADD or a DELETE, or nothing for a REMOVE.
+ */
 export function actionOf(op: Action["op"], path: Path, operand: Syntax | undefined): Action {
   if (op === "REMOVE" || operand === undefined) return { op: "REMOVE", path };
   if (op === "SET") return { op, path, term: termOf(operand) };
@@ -187,10 +193,16 @@ function sharedSteps(a: Path, b: Path): number {
   return steps;
 }
 
-/** A prefix tree of paths, by step. A node without branches is the end of a path. */
+/**
+ * A prefix tree of document paths, with a branch for each name or list index. It is used to find overlapping paths. A
+ * node without branches is the end of a path.
+ */
 type Branches = Map<string | number, Branches>;
 
-/** Adds a path to the tree. Returns false if it overlaps or conflicts with a path that is already there. */
+/**
+ * Adds a document path to a prefix tree of paths. Returns false if it clashes with one that is already there: one of
+ * the two is a prefix of the other, or one takes a value for a list which the other takes for a map.
+ */
 function isAddedTo(root: Branches, path: Path): boolean {
   let branches = root;
   let isNew = false;
@@ -206,7 +218,10 @@ function isAddedTo(root: Branches, path: Path): boolean {
   return isNew;
 }
 
-/** Refuses two paths of which one contains the other, or which take one value both for a list and for a map. */
+/**
+ * Throws if two of an expression's document paths overlap, as `a` and `a.b` do, or if they take one value both for a
+ * list and for a map, as `a[0]` and `a.b` do.
+ */
 export function checkDisjoint(paths: readonly Path[]): void {
   const taken: Branches = new Map();
   for (let later = 0; later < paths.length; later++) {

@@ -17,7 +17,11 @@ const WORD = /^[A-Za-z]/;
 const KEYWORD = /^(?:AND|OR|NOT|BETWEEN|IN|SET|ADD|DELETE)$/i;
 const SECTIONS = ["SET", "REMOVE", "ADD", "DELETE"] as const;
 
-/** Of several problems, Amazon reports the one that is first in this list. */
+/**
+ * The kinds of error that the parser only notes, and reports after it has found no syntax error: redundant parentheses,
+ * a reserved word as a name, and a section (such as SET) that an update has twice. Of several, Amazon reports the one
+ * that is first in this list.
+ */
 const PROBLEMS = ["parentheses", "reserved", "section"] as const;
 
 export function parseCondition(source: string, placeholders: Placeholders): Condition {
@@ -49,9 +53,15 @@ interface ParsedAction {
 
 class Parser extends Grammar {
   private readonly problems: (string | undefined)[] = [];
-  /** The error message for the first placeholder that the request does not define. */
+  /**
+   * The error message for the first placeholder (`#name` or `:value`) that the expression uses, but the request does
+   * not define. It is thrown later, because syntax errors come first.
+   */
   private notDefined: string | undefined;
-  /** The content of the latest pair of parentheses, by which redundant ones such as `((a))` are detected. */
+  /**
+   * What was parsed inside the last pair of parentheses that was closed. If the next pair encloses the very same node,
+   * as in `((a))`, the parentheses are redundant, which Amazon rejects.
+   */
   private lastEnclosed: Syntax | undefined;
 
   constructor(
@@ -69,7 +79,10 @@ class Parser extends Grammar {
     return invalid(`Syntax error; token: "${this.peek() || "<EOF>"}", near: "${near}"`);
   }
 
-  /** Returns what was parsed, if the source ends there and no problem was noted. */
+  /**
+   * Ends the parsing, and returns `parsed`. Throws if tokens are left, or if the parser has put off reporting an error,
+   * such as a reserved word. Those wait until now, because Amazon reports a syntax error anywhere before them.
+   */
   whole<T>(parsed: T): T {
     if (this.peek() !== "") throw this.unexpected();
     const problem = this.problems.find((each) => each !== undefined);
@@ -78,7 +91,8 @@ class Parser extends Grammar {
   }
 
   /**
-   * Returns `checked`, unless the expression has too many operators. Amazon reports that only after all other errors.
+   * Returns `checked`, unless the expression has too many operators. It is called after the expression's other checks,
+   * because Amazon reports this error last.
    */
   counted<T>(checked: T): T {
     if (this.operators <= EXPRESSION_OPERATORS_MAX) return checked;

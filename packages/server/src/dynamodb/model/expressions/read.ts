@@ -43,7 +43,11 @@ const KINDS = {
   },
 } satisfies Record<string, { expressions: ExpressionName[]; older: (keyof ExpressionMembers)[] }>;
 
-/** Says which group of fields from members.ts the request was read with, such as "update" for `UPDATE_MEMBERS`. */
+/**
+ * The kind of a request, which says what expressions it may have. For example, "update" may have an `UpdateExpression`
+ * and a `ConditionExpression`. It must match the group of fields from members.ts with which the request was read, such
+ * as `UPDATE_MEMBERS`.
+ */
 export type RequestKind = keyof typeof KINDS;
 
 /** Parses and checks the request's expressions, or its legacy parameters. Throws a ValidationException. */
@@ -92,7 +96,10 @@ function withinBounds(name: ExpressionName, source: string): string {
   throw invalid(`Expression size has exceeded the maximum allowed size;${size}`);
 }
 
-/** Throws if the request mixes expressions and legacy parameters. Returns whether it has an expression. */
+/**
+ * Throws if the request mixes expressions with the legacy parameters that they replace (such as `Expected`), or has
+ * placeholders but no expression that could use them. Returns whether it has an expression.
+ */
 export function checkCombination(request: ExpressionMembers, kind: RequestKind): boolean {
   const { expressions, older } = KINDS[kind];
   const isGiven = (name: keyof ExpressionMembers): boolean => request[name] !== undefined;

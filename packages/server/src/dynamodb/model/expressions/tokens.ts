@@ -3,12 +3,15 @@ import type { DynamoError } from "../errors.js";
 import { EXPRESSION_OPERATORS_MAX } from "../limits.js";
 
 export interface Token {
-  /** The token's text. It is empty for the end of the source. */
+  /** The token's text, as it stands in the source. */
   readonly text: string;
   readonly start: number;
 }
 
-/** The limit on nesting. Parsers recurse for each parenthesis and each NOT, and this many levels fit on the stack. */
+/**
+ * The limit on how deeply an expression or a PartiQL statement may be nested. The parsers recurse for each bracket and
+ * each NOT, and this many levels fit on the stack.
+ */
 const DEPTH_MAX = EXPRESSION_OPERATORS_MAX + 20;
 
 export abstract class Tokens {
@@ -30,10 +33,13 @@ export abstract class Tokens {
     }
   }
 
-  /** The syntax error to throw if the next token is not allowed where it stands. */
+  /** Creates the syntax error for the next token, for when that is not allowed where it stands. */
   abstract unexpected(): DynamoError;
 
-  /** The text of the next token, or of a later one. Empty at the end. */
+  /**
+   * The text of the next token, without consuming it. `ahead` selects a later token, or if negative an earlier one.
+   * Empty if there is none.
+   */
   peek(ahead = 0): string {
     return this.tokens[this.at + ahead]?.text ?? "";
   }

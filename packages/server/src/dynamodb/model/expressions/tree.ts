@@ -85,7 +85,10 @@ export function pathsOf(condition: Condition): Path[] {
   return operandsOf(condition).flatMap((each) => ("value" in each ? [] : ["path" in each ? each.path : each.size]));
 }
 
-/** Groups things by the step that their paths take at `depth`. */
+/**
+ * Groups things by one step of their document paths: the name or list index at position `depth`, where 0 is the
+ * attribute's name.
+ */
 export function byStep<T>(things: readonly T[], pathOf: (thing: T) => Path, depth: number): Map<string | number, T[]> {
   const groups = new Map<string | number, T[]>();
   for (const thing of things) {

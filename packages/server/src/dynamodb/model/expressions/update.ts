@@ -10,7 +10,7 @@ import { isSetType, membersOf, setAttribute, typeOf } from "../values/value.js";
 import type { AttributeValue, Item } from "../values/value.js";
 import { type Action, byStep, childOf, type Path, type Term, type Update, valueAt } from "./tree.js";
 
-/** The value that a path has after the update; undefined if it is removed. */
+/** One change that an update makes to an item: the value that `path` has afterwards, or undefined if it is removed. */
 interface Edit {
   readonly path: Path;
   readonly value: AttributeValue | undefined;
@@ -24,8 +24,9 @@ const wrongType = (): DynamoError => invalid("An operand in the update expressio
 export const updatedPaths = (update: Update): Path[] => update.map((action) => action.path);
 
 /**
- * A value that shows the type which the action writes: its literal value, or a made-up one of the result's type.
- * Undefined if that type depends on the stored item.
+ * A value of the type that an update's action writes, so that it can be checked against the key types of indexes before
+ * the item is read. It is the action's literal value, or a made-up one for a sum or a `list_append`. Undefined for a
+ * REMOVE, and if the type depends on the stored item.
  */
 export function sampleOf(action: Action): AttributeValue | undefined {
   if (action.op !== "SET") return action.op === "REMOVE" ? undefined : action.value;
@@ -36,8 +37,9 @@ export function sampleOf(action: Action): AttributeValue | undefined {
 }
 
 /**
- * The size of the attribute names that an update writes, plus that of its literal values. A value that is used several
- * times counts each time.
+ * The size of the data that an update expression brings with it, for checks against size limits before the item is
+ * read: each action's attribute name and literal values, by Amazon's rules. A value that is used several times counts
+ * each time, and a REMOVE counts nothing.
  */
 export function broughtBytes(update: Update): number {
   const inTerm = (term: Term): number =>
@@ -50,15 +52,17 @@ export function broughtBytes(update: Update): number {
 }
 
 /**
- * Returns the new item, which shares its unchanged parts with `item`. For a missing item, pass its key.
- * Throws a ValidationException if the update does not fit the item. The caller checks the size of the whole result.
+ * Applies an update expression's actions, and returns the new item, which shares its unchanged parts with `item`. For a
+ * missing item, pass its key. Throws a ValidationException if the update does not fit the item. The caller checks the
+ * size of the whole result.
  */
 export function applyUpdate(update: Update, item: Item): Item {
   let writtenBytes = 0;
   const edits = update.map((action): Edit => {
     const value = resultOf(action, item);
     if (value !== undefined) {
-      // A short expression can copy a large attribute hundreds of times: stop at the first copy that cannot fit.
+      // A short expression can copy a large attribute hundreds of times. So the sizes of the written values are added
+      // up here, and the update fails as soon as they exceed the limit for an item.
       writtenBytes += valueSize(value);
       if (writtenBytes > ITEM_BYTES_MAX) throw updateTooLarge();
       if (action.path.length - 1 + levelsOf(value) > NESTING_LEVELS_MAX) throw tooDeep();
@@ -113,7 +117,11 @@ function combined(op: "+" | "-" | "list_append", a: AttributeValue, b: Attribute
   return { N: op === "+" ? sum(a.N, b.N) : difference(a.N, b.N) };
 }
 
-/** A copy of the list or map at `depth`, with the edits whose paths lead through it. */
+/**
+ * Returns a copy of `parent`, a list or map within an item, with `edits` applied. The first `depth` steps of each
+ * edit's path lead to `parent`. Throws if a path goes through something that is missing, or is not the list or map that
+ * the path needs.
+ */
 function edited(parent: AttributeValue | undefined, edits: readonly Edit[], depth: number): AttributeValue {
   const children = new Map<string | number, AttributeValue | undefined>();
   for (const [step, below] of byStep(edits, (edit) => edit.path, depth)) {
@@ -133,8 +141,8 @@ function edited(parent: AttributeValue | undefined, edits: readonly Edit[], dept
 }
 
 /**
- * A copy of a list with these elements replaced or removed. Elements that are set past its end are appended, in the
- * order of their indexes.
+ * A copy of the list `before` in which the elements at the indexes in `children` are replaced, or removed if their new
+ * value is undefined. Elements that are set past its end are appended, in the order of their indexes.
  */
 function editedList(
   before: readonly AttributeValue[],

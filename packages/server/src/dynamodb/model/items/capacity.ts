@@ -8,7 +8,10 @@ import type { Item } from "../values/value.js";
 import { entryOf, isIndexed } from "./entries.js";
 import { keyOf } from "./keys.js";
 
-/** What `ReturnConsumedCapacity` asks for. */
+/**
+ * The value of a request's `ReturnConsumedCapacity`, which asks for the capacity units that the request has used: only
+ * their total, or also those of the table and of each index.
+ */
 export type Metering = "INDEXES" | "TOTAL" | "NONE" | undefined;
 
 /** The capacity units that a request has consumed in one table: those of the table itself, and those of each index. */
@@ -58,16 +61,23 @@ export function writeUsage(
   return sumOf([unitsOf(writeUnits(before, after)), ...ofIndexes]);
 }
 
-/** An item's size, cached because each of twenty indexes may hold the whole item. */
+/**
+ * An item's size by Amazon's rules. It is cached, because the capacity of a write is computed for each of a table's
+ * indexes, and each may hold the whole item.
+ */
 const sizeOf = remembered(itemSize);
 
-/** The write units for replacing one item by another. Amazon charges for the largest of them. */
+/**
+ * The write capacity units for a write that involves these items, such as the old and the new one. Amazon charges for
+ * the largest of them: one unit for each KB begun, and at least one.
+ */
 function writeUnits(...items: readonly (Item | undefined)[]): number {
   return Math.max(1, ...items.map((item) => Math.ceil(sizeOf(item ?? {}) / WRITE_UNIT_BYTES)));
 }
 
 /**
- * The response's field `ConsumedCapacity`, if it was asked for. Only transactions say of which `kind` the units are.
+ * The response's field `ConsumedCapacity`, if it was asked for. Only transactions pass `kind`, the name of a further
+ * field that repeats the units as read or write units.
  */
 export function consumedCapacity(
   metering: Metering,

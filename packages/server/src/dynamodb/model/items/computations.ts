@@ -11,7 +11,8 @@ interface Versions {
 }
 
 /**
- * Estimates the cost of merging the versions. It grows faster than their number, because a merge compares each version
+ * Estimates the cost of merging an item's concurrent versions, as the bytes of JSON that would take as long to process.
+ * Costly merges run in a worker process. The cost grows faster than their number, because a merge compares each version
  * with every other.
  */
 export const weightOfAll = ({ versions }: Versions): number =>

@@ -26,15 +26,19 @@ export function isIndexed(indexKey: KeySchema, item: Item): boolean {
 }
 
 /**
- * Parses only as much of a stored item as {@link isIndexed} needs, and as {@link entryOf} needs for an index that does
- * not project all attributes.
+ * Parses those attributes of a stored item that are needed to tell whether it belongs in each of `indexes`
+ * ({@link isIndexed}), and to build its entries there ({@link entryOf}): the keys of the table and the indexes, and the
+ * attributes that these project by name. That is not enough for the entry of an index that projects ALL.
  */
 export function indexedPartOf(tableKey: KeySchema, indexes: readonly Index[], stored: Uint8Array): Item {
   const projected = indexes.flatMap(({ projection }) => projection.attributes);
   return attributesIn(stored, [...namesOfKeys([{ key: tableKey }, ...indexes]), ...projected]);
 }
 
-/** The attributes of the item that the index projects. */
+/**
+ * The item's entry in a secondary index: the key attributes of the table and the index, and the attributes that the
+ * index projects.
+ */
 export function entryOf(tableKey: KeySchema, { key, projection }: Index, item: Item): Item {
   if (projection.type === "ALL") return item;
   const keyNames = [...attributesOf(tableKey), ...attributesOf(key)].map(({ name }) => name);
@@ -43,7 +47,8 @@ export function entryOf(tableKey: KeySchema, { key, projection }: Index, item: I
 }
 
 /**
- * Throws unless each of these attributes that belongs to an index's key has that key's type, and a valid key value.
+ * Throws unless each attribute in `written` that belongs to the key of one of the `indexes` has that key's type, and a
+ * valid key value.
  *
  * @param by Chooses the error's wording: "put" for a whole item, "update" for the values in an update expression, and
  * "result" for the item that the update has produced.

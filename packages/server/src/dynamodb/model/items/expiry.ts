@@ -8,7 +8,10 @@ import { attributeOf, type Item } from "../values/value.js";
  * as a duration, than a real time.
  */
 const IGNORED_AFTER_SECONDS = 5 * 365.25 * 86_400;
-/** The constant first part of every key in the expiry index, so that all expired items lie in one range. */
+/**
+ * A table with a TTL attribute has a hidden index, which sorts its items by their expiry time. This is the constant
+ * first part of every key in that index, so that all expired items lie in one range.
+ */
 const ALL = "ttl";
 
 export const expiryIndexId = (attribute: string): string => `ttl ${attribute}`;
@@ -18,19 +21,28 @@ export function expiryKeyOf(attribute: string, item: Item): string[] | undefined
   return value?.N === undefined ? undefined : [ALL, keyText(value)];
 }
 
-/** The expiry time in a key of the expiry index, in milliseconds since the epoch. */
+/**
+ * Reads the expiry time, in milliseconds since the epoch, from a key of the hidden index that sorts a table's items by
+ * their TTL attribute. That attribute is in seconds.
+ */
 export function expiryMsOf([, time = ""]: readonly string[]): number {
   return Number(keyValueOf(time, "N").N) * 1000;
 }
 
 export interface Expired {
-  /** The range of the expiry index that holds the expired items. */
+  /** Where the expired items are in the hidden index that sorts a table's items by their TTL attribute. */
   readonly range: { readonly equal: readonly string[]; readonly start: string; readonly end: string };
-  /** The condition for deleting an expired item, because its expiry time may be changed after it was found. */
+  /**
+   * The condition under which an item that was found as expired is deleted: its TTL attribute must still be in the
+   * expired range. A client may have changed that attribute in between.
+   */
   readonly condition: Condition;
 }
 
-/** Whether this item has expired, by the same rule that {@link expiredAt} uses for the index. */
+/**
+ * Whether the item has expired: its TTL `attribute` is a number of seconds since the epoch that is not after `nowMs`.
+ * As at Amazon, a time more than five years ago does not count. {@link expiredAt} has the same rule for searches.
+ */
 export function hasExpired(attribute: string, item: Item, nowMs: number): boolean {
   const age = Math.floor(nowMs / 1000) - Number(attributeOf(item, attribute)?.N);
   return age >= 0 && age <= IGNORED_AFTER_SECONDS;

@@ -33,8 +33,8 @@ export const indexDefinitionsOf = (table: Table | undefined): readonly IndexDefi
 const listOf = <Key>(indexKey: Key | undefined): Key[] => (indexKey === undefined ? [] : [indexKey]);
 
 /**
- * The key attributes of the last item that was parsed. The node passes the same bytes to each index of a table in turn,
- * so they are parsed only once.
+ * A cache of the last stored item that was parsed for a table's indexes, with the attributes that their keys need. The
+ * node asks each index of a table in turn for its key, and passes the same bytes, so they are parsed only once.
  */
 let last: { readonly table: Table; readonly stored: Uint8Array; readonly item: Item } | undefined;
 
@@ -72,8 +72,9 @@ const definitionsOf = remembered((table: Table): IndexDefinition[] => {
 });
 
 /**
- * Whether the merge of the versions can have an index key that none of them has. That is possible if their key
- * attributes differ, and for any number: two equal numbers may be concurrent increments, which the merge adds up.
+ * Whether merging an item's concurrent versions may give it an index key that none of them has, so that the merged item
+ * must be indexed too. `names` are the attributes that index keys use. It may if the versions differ in one of those,
+ * or if one is a number: two equal numbers may be concurrent increments, which the merge adds up.
  */
 function mayMove(versions: readonly Sibling[], names: readonly string[]): boolean {
   const items = versions.filter(({ deleted }) => !deleted).map(({ value }) => attributesIn(value, names));

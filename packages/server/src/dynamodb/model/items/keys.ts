@@ -25,7 +25,10 @@ export function checkKey(schema: KeySchema, key: Item): void {
   checkValues(schema, key);
 }
 
-/** Like {@link checkKey}, for a whole item, which may have other attributes. Amazon words these errors differently. */
+/**
+ * Throws unless a whole item has all of the schema's key attributes, with valid values. Unlike {@link checkKey}, it
+ * allows other attributes, and has the error messages that Amazon uses for items.
+ */
 export function checkKeyIn(schema: KeySchema, item: Item): void {
   for (const { name, type } of attributesOf(schema)) {
     const value = attributeOf(item, name);
@@ -41,7 +44,10 @@ function checkValues({ hash, range }: KeySchema, item: Item): void {
   for (const { name } of range) checkKeyValue(name, item[name] as AttributeValue, "range");
 }
 
-/** Throws if one of an expression's paths leads into an attribute of a key. */
+/**
+ * Throws if one of an expression's paths, such as `a.b` or `a[0]`, leads into a key attribute of the table or of one of
+ * its indexes. Key attributes are scalars, and so have no parts.
+ */
 export function checkKeysAreScalars(table: Table, paths: readonly Path[] = []): void {
   for (const [name, step] of paths) {
     if (step === undefined) continue;
@@ -55,7 +61,7 @@ export function checkKeysAreScalars(table: Table, paths: readonly Path[] = []): 
   }
 }
 
-/** The item's attributes that belong to the schema. */
+/** Copies the key attributes that `schema` names from the item. Those that the item lacks are left out. */
 export function keyOf(schema: KeySchema, item: Item): Item {
   const key: Record<string, AttributeValue> = {};
   for (const { name } of attributesOf(schema)) {
@@ -65,7 +71,11 @@ export function keyOf(schema: KeySchema, item: Item): Item {
   return key;
 }
 
-/** The key and the sort key of the item's record. `item` must have passed a check against the table's schema. */
+/**
+ * The key and the sort key under which an item is stored in its table's bucket: the values of its key attributes, as
+ * sortable texts. `sort` is empty if the table has no sort key. `item` must have passed a check against the table's
+ * schema.
+ */
 export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly key: string; readonly sort: string } {
   const textOf = ([attribute]: readonly KeyAttribute[]): string =>
     attribute === undefined ? "" : keyText(item[attribute.name] as AttributeValue);
@@ -73,8 +83,8 @@ export function namesOfKey({ hash, range }: KeySchema, item: Item): { readonly k
 }
 
 /**
- * Like {@link namesOfKey}, for key values that a person has typed: numbers in any notation, and bytes in base64. If the
- * table has a sort key and none is given, it stays undefined.
+ * Turns key values that a person has typed (numbers in any notation, and bytes in base64) into the key and sort key
+ * under which the item is stored. If the table has a sort key and none is given, it stays undefined.
  */
 export function namesOfTyped(
   { hash, range }: KeySchema,
@@ -93,7 +103,10 @@ export function namesOfTyped(
   return { key, sort: "" };
 }
 
-/** The reverse of {@link namesOfKey}. */
+/**
+ * Turns the key and sort key under which an item is stored back into its key attributes. This is the reverse of
+ * {@link namesOfKey}.
+ */
 export function keyOfNames(
   schema: KeySchema,
   { key, sort = "" }: { readonly key: string; readonly sort?: string | undefined },

@@ -48,9 +48,9 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
     } catch (error) {
       return refusalOf(error);
     }
-    // The update changes a value that the merge has computed, and that no version holds, such as a blended set. That
-    // merged item is first stored as a write of its own. Otherwise concurrent edits of it would have no common
-    // ancestor.
+    // The update changes a value that only the merge of the item's versions has, such as a set that combines one
+    // writer's deletions with another's additions. The merged item is first stored as a write of its own, and this
+    // function then runs again for the update. Otherwise concurrent edits of that value would have no common ancestor.
     if (!input.isPrepared && shown.bytes !== undefined && changesMadeUp(rules.update ?? [], shown)) {
       const settled = versionsOfWrite(hashing, input, rules, shown, shown.bytes, []);
       return ok({ versions: settled.map(asTouch), isPreparation: true, mayDiscard: true });
@@ -68,8 +68,9 @@ export const MERGE_ITEM: VersionsFunction<Merging> = {
 };
 
 /**
- * Stores the merge of an item's versions if it has no conflicts, so that the item leaves the conflict inbox. The
- * argument is the bucket's name.
+ * Replaces an item's concurrent versions by their merge, if that has no conflicts and no delete is in conflict with
+ * them. The item is then no longer listed among the keys with several versions (the conflict inbox). The argument is
+ * the bucket's name.
  */
 export const STORE_MERGE: VersionsFunction<string> = {
   name: "store-merge",
@@ -83,7 +84,7 @@ export const STORE_MERGE: VersionsFunction<string> = {
   read: (reader) => reader.string(),
 };
 
-/** Whether the inbox shows several versions of the item, and no delete among them. */
+/** Whether the item has several concurrent values, and no delete that conflicts with them. */
 export function hasOnlyValues(bucket: string, state: KeyState): boolean {
   const { versions } = conflictStory(bucket, state, 0);
   return versions.length > 1 && versions.every(({ deleted }) => !deleted);
@@ -93,7 +94,8 @@ const asTouch = (version: NewVersion): NewVersion => ({ ...version, isTouch: tru
 
 /**
  * The result for a retry whose first attempt has taken effect. That attempt's result is not stored, so the retry gets
- * the current item's values, and the minimum capacity. If it asks for old values, it gets no result.
+ * the current item's values, and the minimum capacity. If it asks for old values, which are no longer known, the result
+ * is left out, and the API reports an error.
  */
 function repeated(rules: WriteRules, { bytes }: Merged): Made {
   if (rules.returns === "ALL_OLD" || rules.returns === "UPDATED_OLD") return { versions: [] };
@@ -102,9 +104,11 @@ function repeated(rules: WriteRules, { bytes }: Merged): Made {
 }
 
 /**
- * The versions that a write stores if it leaves no item. A delete writes a tombstone unless a quorum has found no item,
- * because the other side of a network partition may have one. A retry always writes it, so that an earlier attempt
- * which arrives late is recognized, and does not delete a later item.
+ * The versions to store for a write after which there is no item: one tombstone, or nothing. There is always a
+ * tombstone if this replica has seen a value. If it has not, a delete still writes one, unless this is its first
+ * attempt and a quorum has found no item. Without a quorum, the other side of a network partition may have the item.
+ * And the tombstone of a retry lets an earlier attempt that arrives late be recognized, so that it does not delete a
+ * later item.
  */
 function deletion(
   { versions, isFromQuorum, attempt, operation }: FunctionInput<Merging>,
@@ -134,15 +138,22 @@ function changesMadeUp(update: Update, { blended = [], overflowed = [] }: Merged
   );
 }
 
-/** Whether an action of the update names the conflict's path, or a map that contains it. */
+/**
+ * Whether an action of the update names the path of a conflict, or a map that contains it. The conflict's `steps` lead
+ * through the item's JSON, where each name is followed by a type tag such as `M`, so only every second step is
+ * compared.
+ */
 function reaches(update: Update, { steps }: OpenPath): boolean {
   return update.some(({ path }) => path.every((name, at) => name === steps[2 * at]));
 }
 
 /**
- * The versions that store a write's result `value`, which includes the actions in `applied`. A put resolves all
- * conflicts. An update keeps the conflicts at paths that it does not assign, and keeps a concurrent delete as a
- * sibling.
+ * Builds the new versions that store `value`, the whole item after a put or an update. `shown` is the merge of the
+ * item's current versions, from which `value` was computed. `applied` lists the update's actions that `value` already
+ * reflects: all of them, or none if the merged item is only being stored ahead of the update.
+ *
+ * A put resolves all of the item's conflicts. An update keeps the conflicts at paths that it does not assign, and keeps
+ * a concurrent delete as a sibling.
  */
 function versionsOfWrite(
   hashing: Hashing,
@@ -159,7 +170,8 @@ function versionsOfWrite(
     .filter((question) => !reaches(update, question))
     .map((question) => ({ ...question, value: question.candidates.at(-1)?.value }));
   const own = kept.length === 0 ? value : encodeItem(applyAnswers(decodeItem(value) as Json, kept) as Item);
-  // An update of a blended set resolves its conflict, because that set already has the changes of all conflicting
+  // If one writer has emptied a set while others added to it, readers see a *blended* set, which combines those
+  // changes. An update of that set resolves its conflict, because the set already has the changes of all conflicting
   // values.
   const decides = (question: OpenPath): boolean =>
     blended.some(({ path }) => path === question.path) && reaches(update, question);

@@ -14,8 +14,8 @@ import { meaningOf } from "./update-meaning.js";
 import type { WriteRules } from "./write.js";
 
 /**
- * The merge rules of an eventually consistent table's bucket. With these, the conflict inbox merges items in the same
- * way as this API.
+ * The merge rules of the bucket that holds an eventually consistent DynamoDB table. With these, the tools in which
+ * people resolve conflicts merge an item attribute by attribute, as the DynamoDB API does.
  */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
 
@@ -25,19 +25,22 @@ export interface Merged {
   /** The names of the attributes in which versions conflict. */
   readonly open: readonly string[];
   /**
-   * The conflicts for which the item shows a *blended* set: one that `emptiedSet` has computed, and that is none of the
-   * conflicting values.
+   * The conflicts in which one writer has emptied a set while others added to it. The merged item shows a *blended* set
+   * there, which `emptiedSet` computes from those changes, instead of one of the conflicting values.
    */
   readonly blended?: readonly OpenPath[];
   /**
-   * The attributes whose merged sum is outside DynamoDB's range of numbers. For these, the item has the newest
-   * version's values.
+   * The attributes whose merged value is not valid in DynamoDB, as when concurrent increments add up to a number that
+   * is out of range. For these, the merged item has the newest version's values.
    */
   readonly overflowed?: readonly string[];
 }
 
 const SET_TYPES = ["SS", "NS", "BS"] as const;
-/** No size limit applies when a merged item is read, because it may be larger than any write could make it. */
+/**
+ * A size budget without a limit, for validating the values of a merged item. The merge of concurrent versions may be
+ * larger than any single write could make an item, and must still be readable.
+ */
 const UNLIMITED = new Allowance(Infinity);
 const NONE: readonly never[] = [];
 
@@ -108,7 +111,7 @@ export function canonicalItemBytes(bytes: Uint8Array): Uint8Array {
 
 /**
  * Whether an attribute has lost its content, and must be removed. A merge may leave a set without members. A value may
- * also become `{}`, because the inbox shows the `S` in `{"S":"a"}` as a field, which a person may remove.
+ * also become `{}`, because a person who resolves a conflict sees the `S` in `{"S":"a"}` as a field, and may remove it.
  */
 function isEmptied(value: AttributeValue): boolean {
   return membersOf(value)?.length === 0 || isDeepStrictEqual(value, {});
@@ -120,9 +123,10 @@ function withoutEmptied(item: Item): Item {
 }
 
 /**
- * The new versions for a write that replaces `replaced` by `value`, which the actions in `update` have produced. The
- * write resolves the conflicts at the paths that those actions assign or remove, and those for which `decides` returns
- * true. Other conflicts are kept.
+ * The new versions for a write that replaces an item's versions, `replaced`, by the item `value`. `update` has the
+ * actions that have produced `value`, and is empty for a put. The write resolves a conflict about the whole item, the
+ * conflicts at paths that those actions assign or remove, and those for which `decides` returns true. Other conflicts
+ * are kept, as several versions.
  */
 export function versionsAfter(
   { text, keyedHash }: Hashing,
@@ -152,8 +156,9 @@ export function versionsAfter(
 }
 
 /**
- * Whether the write can run without reading the item: it means the same if it treats the item as absent, and is merged
- * with the item later.
+ * Whether a write to an eventually consistent table can run without having read the item: it has no condition, and any
+ * update actions only add to top-level attributes or set them to literal values. Such a write means the same if it
+ * treats the item as absent, and is merged with the item later.
  */
 export function needsNoItem({ condition, update = [] }: WriteRules): boolean {
   const isAddition = (action: Action): boolean =>

@@ -15,11 +15,14 @@ const CLOSE_LIST = 0x5d;
 const COMMA = 0x2c;
 const LETTER_N = 0x4e;
 const LETTER_S = 0x53;
-/** Only items from this size on are scanned. Parsing a shorter one is at least as fast. */
+/**
+ * From this size on, a stored item's JSON is scanned for the wanted attributes, instead of being parsed whole. For a
+ * shorter one, `JSON.parse` is at least as fast.
+ */
 const OUTLINED_FROM_BYTES = 4096;
 /**
- * After this many bytes of a string, the search for its end uses `indexOf`, which is faster than a loop for long
- * strings.
+ * The closing quote of a JSON string is first searched byte by byte. After this many bytes the search tries `indexOf`,
+ * which is faster for long strings.
  */
 const SEARCHED_FROM_BYTES = 48;
 const QUOTES_COUNTED_MAX = 32 * 1024;
@@ -27,8 +30,9 @@ const QUOTES_COUNTED_MAX = 32 * 1024;
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
- * Estimates the cost of parsing this JSON, in bytes of JSON with only short values that would cost the same. Long
- * strings are nearly free, so the estimate counts quotes.
+ * Estimates the cost of parsing this JSON, to decide whether the work goes to a worker process. The unit is one byte of
+ * JSON that has only short values. Long strings are nearly free to parse, so for a large input the estimate rests
+ * mostly on the number of quotes. With very many quotes, it is simply the length.
  */
 export function weightOf(json: Uint8Array | undefined): number {
   if (json === undefined || json.length < OUTLINED_FROM_BYTES) return json?.length ?? 0;
@@ -39,14 +43,17 @@ export function weightOf(json: Uint8Array | undefined): number {
   return 2 * quotes + json.length / 32;
 }
 
-/** Reads these attributes of a stored item, as far as it has them. The result may have other attributes too. */
+/**
+ * Parses the attributes `names` from a stored item's JSON, as far as the item has them. A small item is parsed whole,
+ * so the result may have other attributes too.
+ */
 export function attributesIn(stored: Uint8Array, names: readonly string[]): Item {
   return stored.length < OUTLINED_FROM_BYTES ? decodeItem(stored) : attributeReader(names)(stored);
 }
 
 /**
- * Returns a function that reads these attributes from stored items, for use on many. It parses only these attributes,
- * and stops when it has found all.
+ * Returns a function that reads the attributes `names` from a stored item's JSON, and can be reused for many items. It
+ * parses only these attributes, and stops when it has found all.
  */
 export function attributeReader(names: readonly string[]): (stored: Uint8Array) => Item {
   const sought = [...new Set(names)].map((name) => ({ name, quoted: Buffer.from(JSON.stringify(name)) }));
@@ -129,7 +136,10 @@ export function equalStored(a: Uint8Array | undefined, b: Uint8Array | undefined
   return surplus.every((count) => count === 0) && equalItems(decodeItem(a), decodeItem(b));
 }
 
-/** The `itemSize` of a stored item, computed without parsing it; 0 if there is no item. */
+/**
+ * The size of a stored item in bytes by Amazon's rules, as `itemSize` gives it, but computed from the JSON without
+ * parsing it. 0 if there is no item.
+ */
 export function storedSize(stored: Uint8Array | undefined): number {
   return stored === undefined ? 0 : new Measure(bufferOf(stored)).parts("item");
 }
@@ -139,7 +149,10 @@ export function storedSize(stored: Uint8Array | undefined): number {
  * measures.
  */
 class Measure {
-  /** The JSON as Latin-1, which has one character for each byte, so that offsets are the same in both. */
+  /**
+   * The JSON decoded as Latin-1, which has one character for each byte, so that an offset in `bytes` is also one in
+   * this text.
+   */
   readonly #text: string;
   #at = 0;
 
@@ -148,8 +161,9 @@ class Measure {
   }
 
   /**
-   * The total size of the entries of the object or array at the read position. `kind` says what that is: "item", "M",
-   * "L", or for a set the type of its members.
+   * The total size, by Amazon's rules, of the entries of the JSON object or array at the read position, which then
+   * moves past it. `kind` says what is there: "item", "M" for a map, "L" for a list, or for a set the type of its
+   * members.
    */
   parts(kind: string): number {
     const { bytes } = this;

@@ -6,18 +6,22 @@ import type { PathStep } from "@kvorum/core";
 import { type Action, isSamePath, type Path, type Term, type Update } from "../expressions/tree.js";
 
 /**
- * What an update means for each path. `steps` lead through the item's JSON, and so include the type tags, as in
- * `["a", "M", "b", "N"]`.
+ * Says which paths of an item an update assigns, and which it edits relative to their old values, as an increment does.
+ * The merge of concurrent versions treats these differently. `steps` lead through the item's JSON, and so include the
+ * type tags, as in `["a", "M", "b", "N"]`.
  */
 export interface UpdateMeaning {
-  /** Whether the update replaces or removes what is at these steps, or something around it. */
+  /** Whether the update replaces or removes the value at this path, or a map that contains it. */
   readonly isAssigned: (steps: readonly PathStep[]) => boolean;
   /** Whether the update adds to the number, or edits the list, at exactly these steps. */
   readonly isIncremented: (steps: readonly PathStep[]) => boolean;
   readonly hasIncrements: boolean;
 }
 
-/** Classifies an update's actions. `has` tells whether the item had a path before the update. */
+/**
+ * Sorts an update's actions into assignments, which resolve a conflict at their path, and relative edits such as
+ * increments, which are applied to each conflicting value. `has` tells whether the item had a path before the update.
+ */
 export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateMeaning {
   const assigned = new Set<string>();
   const incremented = new Set<string>();
@@ -43,11 +47,15 @@ export const hasIncrement = (update: Update): boolean => update.some((action) =>
 
 interface Edit {
   /**
-   * Whether a number or a list is edited. Undefined for a set, whose members are merged however they were written, and
-   * for an action that leaves an existing value as it is.
+   * Whether the action changes a number ("N") or a list ("L") relative to its old value, which the merge of concurrent
+   * versions must be told. Undefined for a set, whose members are merged however they were written, and for an action
+   * that leaves an existing value as it is.
    */
   readonly type?: "N" | "L";
-  /** Whether a missing value counts as zero or as empty. */
+  /**
+   * Whether the action treats a missing attribute as zero or as empty, as `ADD` does. False if it starts from another
+   * default, as in `if_not_exists(n, :ten) + :one`.
+   */
   readonly startsEmpty: boolean;
 }
 

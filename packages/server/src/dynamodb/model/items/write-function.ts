@@ -20,13 +20,17 @@ import { applyWrite, conditionFailed, type ItemWrite, type WriteRules, type Writ
 
 const NOTHING_TO_TELL = Buffer.from("{}");
 /**
- * The rules of a put without a condition or options. Most puts have these, so their JSON is prepared once, and is not
- * serialized and parsed each time.
+ * The description (`WriteRules`) of a put that has no condition and no options, such as `ReturnValues`. Most puts are
+ * like this, so the JSON that is sent between nodes for it is prepared once, and is not serialized and parsed each
+ * time.
  */
 const PLAIN_PUT: WriteRules = { action: "put" };
 const PLAIN_PUT_JSON = JSON.stringify(PLAIN_PUT);
 
-/** A write as bytes, for a worker process. Bytes are much faster to send there than a tree of objects. */
+/**
+ * The write of an item in the form in which it is passed to a worker process: `rules` is the JSON of what it does, and
+ * `given` that of its item or key. Bytes are much faster to send there than a tree of objects.
+ */
 export interface EncodedWrite {
   readonly rules: Uint8Array;
   readonly given: Uint8Array;
@@ -111,8 +115,9 @@ export function refusalOf(error: unknown): Outcome<never> {
 
 const ATTRIBUTES = Buffer.from('{"attributes":');
 /**
- * Marks where `usage` begins in a write's result. The item before it cannot contain this text, because "table" is not
- * an attribute type.
+ * The result of an item's write is JSON with the returned attributes, followed by the consumed capacity (`usage`). A
+ * search for this text finds where the second part begins, without parsing the first. The attributes cannot contain it,
+ * because "table" is not an attribute type.
  */
 const USAGE = ',"usage":{"table":';
 
@@ -141,8 +146,9 @@ export function errorIn({ code, detail }: Failure): DynamoError | undefined {
 const SHOWING = '{"Item":';
 
 /**
- * The JSON of the item that a failed condition returns, if it has one. A failure that is replayed from a deduplication
- * record has only a text message as its detail, and so gives undefined.
+ * The JSON of the item that a write's failure carries, if its condition has failed and the request has asked for the
+ * item in that case. Otherwise undefined. That includes a failure that is replayed from a deduplication record, which
+ * has only a text message as its detail.
  */
 export function itemShownIn({ code, detail }: Pick<Failure, "code" | "detail">): string | undefined {
   return code === "condition-failed" && detail.startsWith(SHOWING) ? detail.slice(SHOWING.length, -1) : undefined;

@@ -34,7 +34,10 @@ type Action = "put" | "update" | "delete" | "check" | "expire";
 export type WriteRequest = Options &
   ({ readonly action: "put"; readonly item: Item } | { readonly action: Exclude<Action, "put">; readonly key: Item });
 
-/** All that is needed to apply a write, wherever that happens. */
+/**
+ * The write of one item, with all that is needed to apply it on another node or in a worker process, without the
+ * table's definition.
+ */
 export interface ItemWrite {
   readonly rules: WriteRules;
   /** The stored JSON of a put's item. For all other writes, that of the key. */
@@ -56,7 +59,7 @@ export interface PlannedWrite extends ItemWrite {
   readonly key: Item;
 }
 
-/** What a write tells its client. */
+/** The parts of a write's response: the attributes that it returns, and the capacity that it has consumed. */
 export interface Written {
   /** The JSON of the attributes that `ReturnValues` asks for; undefined if there are none. */
   readonly attributes?: Uint8Array | undefined;
@@ -65,8 +68,8 @@ export interface Written {
 
 export interface Applied {
   /**
-   * The item after the write. If the write leaves it unchanged, this is the very same array as before, which callers
-   * test for.
+   * The item's stored JSON after the write; undefined if there is no item. If the write only checks a condition, this
+   * is the very same array that was passed in, and callers compare the two to see that nothing must be stored.
    */
   readonly stored: Uint8Array | undefined;
   readonly written: Written;
@@ -85,7 +88,7 @@ export const needsConsistency = ({ name }: Table, what: string): DynamoError =>
 
 /**
  * Rejects an item that is too large, which Amazon does before it looks for the table. An item's size is never above the
- * length of `json`, the request that contains it, so few items need to be measured.
+ * length of `json`, the request that contains it, so the item is measured only if that request exceeds the limit.
  */
 export function checkItemSize(item: Item, json: Uint8Array): void {
   if (json.length > ITEM_BYTES_MAX && itemSize(item) > ITEM_BYTES_MAX) throw itemTooLarge();
@@ -129,8 +132,8 @@ function checkUpdate(table: Table, indexes: readonly Index[], update: Update): v
     if (sample !== undefined) checkIndexKeys(indexes, { [name]: sample }, "update");
   }
   checkKeysAreScalars(table, updatedPaths(update));
-  // An update whose values alone are too large is rejected here, even if its condition would fail, or `if_not_exists`
-  // would leave the item small.
+  // An update whose SET actions alone bring more data than an item may hold is rejected here, even if its condition
+  // would fail, or `if_not_exists` would leave the item small.
   if (broughtBytes(update.filter(({ op }) => op === "SET")) > ITEM_BYTES_MAX)
     throw new SchemaMismatch(updateTooLarge().message);
 }
@@ -173,7 +176,10 @@ function updated({ update = [], table }: WriteRules, before: Item | undefined, k
   return after;
 }
 
-/** The attributes that `returns` asks for. */
+/**
+ * The JSON of the attributes that a write returns, as its `ReturnValues` (`returns`) asks: of the item `before` or
+ * `after` it, either all or only the updated ones. Undefined if there are none.
+ */
 export function returned(
   { returns = "NONE", update = [] }: WriteRules,
   before: Item | undefined,

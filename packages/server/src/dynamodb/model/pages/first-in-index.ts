@@ -16,8 +16,8 @@ import type { Selection } from "./selection.js";
 
 interface Candidate {
   /**
-   * The whole item if the page needs it, and otherwise only its index entry, because a megabyte of entries can belong
-   * to gigabytes of items.
+   * The JSON of the whole item if the page needs attributes that the index does not project. Otherwise only the item's
+   * entry in the index is kept, to save memory: a megabyte of entries can belong to gigabytes of items.
    */
   readonly stored: Uint8Array;
   /** The item's sort key in the index, followed by its sort key in the table, which breaks ties. */

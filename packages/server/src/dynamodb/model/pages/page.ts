@@ -14,8 +14,9 @@ import type { Selection } from "./selection.js";
 import { pageKeyOf } from "./start-key.js";
 
 /**
- * What an item adds to a page's size, in addition to its index entry, if it must be fetched from the table. Without
- * this, a page of small entries could bring gigabytes of items into one response.
+ * The bytes that an item adds to the size of a Query's or Scan's page, in addition to its index entry. They are the
+ * whole item's size if the request needs attributes that its local index does not project (`isFetched`), and otherwise
+ * 0. Without this, a page of small entries could bring gigabytes of items into one response.
  */
 export const fetchedBytes = ({ isFetched }: Selection, stored: Uint8Array): number =>
   isFetched ? storedSize(stored) : 0;
@@ -32,19 +33,20 @@ export class Page {
   #count = 0;
   #last: Uint8Array | undefined;
   /**
-   * The size of the items that were read, by Amazon's rules, apart from those in {@link #unsized}, which are not
-   * measured yet.
+   * The total size of the items that were read for this page so far, by Amazon's rules, apart from those in
+   * {@link #unsized}, which are not measured yet.
    */
   #bytes = 0;
   #unsized: Uint8Array[] = [];
   /**
-   * The length of the JSON of the unmeasured items, which is an upper bound for their size. So they need to be measured
-   * only near the page's limit, or to report the consumed capacity.
+   * The total length of the JSON of the items in `#unsized`, whose size by Amazon's rules has not been computed yet. It
+   * is an upper bound for that size, so the costly measuring can wait until the page may be full, or until its exact
+   * size is asked for.
    */
   #unsizedBytes = 0;
   /**
-   * The part of the page's size that comes from items fetched from the table, and so is charged to the table and not to
-   * the local index.
+   * The part of the page's size that comes from whole items, which are read if a request needs attributes that its
+   * local index does not project. In the consumed capacity, these reads are charged to the table and not to the index.
    */
   #fetchedBytes = 0;
   #fetchUnits = 0;
@@ -56,14 +58,20 @@ export class Page {
     return this.#count;
   }
 
-  /** How many more items may be read. */
+  /**
+   * How many more items the request's `Limit` allows for this page. It is 0 if the page is full by one of its limits on
+   * bytes.
+   */
   get room(): number {
     const { limit = Infinity, bytesMax = PAGE_BYTES_MAX } = this.selection;
     if (this.#bytes + this.#unsizedBytes >= bytesMax && this.size >= bytesMax) return 0;
     return this.#indexReadBytes >= INDEX_PAGE_READ_BYTES_MAX ? 0 : limit - this.#count;
   }
 
-  /** The key of the last item that was read. */
+  /**
+   * The key of the last item that was read, whether or not it has passed the filter. It becomes the `LastEvaluatedKey`,
+   * after which the next page begins.
+   */
   get lastKey(): Item | undefined {
     return this.#last && pageKeyOf(this.selection, this.#keysIn(this.#last));
   }

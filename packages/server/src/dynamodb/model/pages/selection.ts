@@ -13,7 +13,10 @@ export interface Asked {
   /** Selects the keys of a Query. Without it, all items are read. */
   readonly keyCondition?: KeyCondition | undefined;
   readonly filter?: Condition | undefined;
-  /** Whether the filter was given as the legacy `QueryFilter`, so that errors use that name. */
+  /**
+   * Whether the filter came in the legacy parameter `QueryFilter`, and not as a `FilterExpression`. This changes only
+   * the name that an error message uses for it.
+   */
   readonly isOlder?: boolean | undefined;
   readonly projection?: Projection | undefined;
   /** Whether the caller wants whole items from an index, and not what the index holds. */
@@ -23,7 +26,10 @@ export interface Asked {
   readonly segment?: { readonly index: number; readonly total: number } | undefined;
   /** The most items to read, whether they pass the filter or not. */
   readonly limit?: number | undefined;
-  /** What is left of the page's limit of 1 MB, if earlier ranges of the same SELECT have used a part of it. */
+  /**
+   * The size at which the page ends, if it is not the usual 1 MB. A PartiQL SELECT may read several key ranges for one
+   * response, and passes what the earlier ones have left of that megabyte.
+   */
   readonly bytesMax?: number | undefined;
   readonly startKey?: Item | undefined;
 }
@@ -40,7 +46,8 @@ export interface Selection extends Asked {
 }
 
 /**
- * Checks what is asked against the table, and finds its index and key range.
+ * Checks the parameters of a Query, a Scan or a SELECT against the table's definition, and finds the index and the key
+ * range to read.
  * @throws DynamoError if the table or the index cannot be read like this
  */
 export function selectionOf(table: Table, asked: Asked): Selection {

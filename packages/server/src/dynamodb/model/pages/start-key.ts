@@ -14,7 +14,10 @@ interface Source {
 
 export const BAD_START_KEY = "The provided starting key is invalid";
 
-/** A filler for a key attribute of any type: it is valid as a string, as a number and as base64. */
+/**
+ * A filler for an index's key attribute that an item lacks, so that its `LastEvaluatedKey` is still complete. It fits
+ * any key type, because it is valid as a string, as a number and as base64.
+ */
 const ANY_KEY = "1000";
 
 /**

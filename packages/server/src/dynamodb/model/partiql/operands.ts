@@ -19,7 +19,10 @@ const WORD = /^[A-Za-z_$]/;
 const NUMBER = /^\.?\d/;
 /** Matches a number with an exponent inside a JSON string, such as "1e400", so that an error can quote it. */
 const WITH_EXPONENT = /(?<=")[+-]?[\d.]{1,99}e[+-]?\d{1,99}(?=")/gi;
-/** A quote or a comment without its end, or a character that PartiQL has no use for. */
+/**
+ * Matches the tokens that make a PartiQL statement malformed wherever they stand: a quote or a comment that is never
+ * closed, or a character that PartiQL has no use for.
+ */
 const UNREADABLE = /^(?:['"]$|\/\*|[^\w$'".,:;?*/%|()[\]{}<>=!+-])/;
 const FUNCTION =
   /^(?:attribute_(?:exists|not_exists|type)|begins_with|contains|size|missing|if_not_exists|list_append)$/;
@@ -81,7 +84,9 @@ export abstract class Operands extends Grammar {
     return this.peek(1) === "(" && WORD.test(this.peek()) ? this.peek().toLowerCase() : undefined;
   }
 
-  /** Reads the call that {@link seenFunction} has seen. */
+  /**
+   * Consumes a function call, which {@link seenFunction} must have found at the next token, and returns its arguments.
+   */
   protected callArguments(): Syntax[] {
     this.next();
     return this.elements("(", ")", () => this.operand());
@@ -120,7 +125,11 @@ export abstract class Operands extends Grammar {
     return this.call("attribute_type", [tested, { value: { S: TYPE_NAMES[name] } }]);
   }
 
-  /** `contains(a, 1) = true` and `contains(a, 1) <> false` mean `contains(a, 1)`. */
+  /**
+   * Simplifies the comparison of a condition with a boolean literal. `contains(a, 1) = true` and `contains(a, 1) <>
+   * false` become `contains(a, 1)`, and the opposite comparisons become its negation. Anything else is returned as it
+   * is.
+   */
   private withoutTruthValue(parsed: Syntax): Syntax {
     if (!("name" in parsed) || (parsed.name !== "=" && parsed.name !== "<>")) return parsed;
     const [left, right] = parsed.args as [Syntax, Syntax];
@@ -154,14 +163,18 @@ export abstract class Operands extends Grammar {
     return this.call(name === "missing" ? "attribute_not_exists" : name, this.callArguments());
   }
 
-  /** A literal or a parameter. `readValue` makes a literal's sets canonical, and checks its depth. */
+  /**
+   * Parses a literal, or a `?` that stands for the statement's next parameter. A literal passes through `readValue`,
+   * which sorts its sets and checks its depth.
+   */
   private value(): AttributeValue {
     return this.take("?") ? this.parameter() : readValue(this.literal(ROOT));
   }
 
   /**
    * Parses a literal. `place` is its path within its attribute, for error messages, and is undefined for a whole item.
-   * A parameter may stand for a whole attribute, but not for a part of one.
+   * A parameter (`?`) may stand for a whole item or attribute, but not for an element inside an attribute's list, set
+   * or map.
    */
   protected literal(place?: string): AttributeValue {
     if (this.sees("?") && place !== undefined && place !== ROOT)
@@ -223,8 +236,8 @@ function isBeyondScale(number: string): boolean {
 }
 
 /**
- * Like `readValue`, for one of a statement's `Parameters`, with the error that Amazon's PartiQL gives for an extreme
- * exponent.
+ * Validates one of a PartiQL statement's `Parameters`, and returns it in canonical form. It differs from `readValue`
+ * only in having the error that Amazon's PartiQL gives for an extreme exponent.
  */
 export function readParameter(json: JsonObject, allowance?: Allowance): AttributeValue {
   const reword = (problem: string): string => {

@@ -104,7 +104,10 @@ class Parser extends Operands {
     return changesSet ? this.setAction(path, called.toUpperCase()) : actionOf("SET", path, this.operand());
   }
 
-  /** `SET a = set_add(a, …)` is `ADD a …` of an update expression, and `set_delete` is `DELETE`. */
+  /**
+   * Parses the call in PartiQL's `SET a = set_add(a, …)`, which becomes the action `ADD a …` of an update expression.
+   * `set_delete` becomes `DELETE` in the same way.
+   */
   private setAction(path: Path, name: string): Action {
     const { at } = this;
     const [set, members, surplus] = this.callArguments();

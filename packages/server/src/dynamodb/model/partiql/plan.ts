@@ -14,8 +14,9 @@ import { checkType, isPlainQuery, itemNamedBy, keyOfWrite } from "./where.js";
 const allOf = (conditions: readonly Condition[]): Condition => ({ op: "AND", conditions });
 
 /**
- * Rejects a statement whose key or index is wrong, with PartiQL's error messages. Transactions skip this check, and are
- * cancelled instead, with the messages of the item operations.
+ * Rejects a PartiQL statement whose key is incomplete or of the wrong type, or whose index cannot be used, with the
+ * error messages that Amazon has for PartiQL. Transactions skip this check. A wrong key cancels them later, with the
+ * message that PutItem or GetItem would give.
  */
 export function checkStatement(table: Table, statement: Statement): void {
   if (statement.kind === "insert") return checkKeyTypes(table, statement.item);
@@ -79,7 +80,10 @@ export function checkExists(table: Table, { where }: Pick<Select, "where">): voi
 }
 
 export interface PlannedSelect {
-  /** What the reads of all ranges share. Its own `range` is not set. */
+  /**
+   * The table, index, filter and other settings that the reads of all key ranges share. Its own `range` is not set:
+   * each read takes one from `ranges`.
+   */
   readonly selection: Selection;
   /** The key ranges to read, in order. A scan has the single element `undefined`. */
   readonly ranges: readonly (KeyRange | undefined)[];

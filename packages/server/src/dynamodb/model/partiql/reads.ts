@@ -20,14 +20,16 @@ export interface Reads {
 }
 
 /**
- * One range of keys, as a term for each of the key's first attributes. Only the last term may be other than an
- * equality.
+ * One range of keys that a SELECT reads, as one comparison for each of the key's first attributes, beginning with the
+ * partition key. Only the last comparison may be other than an equality.
  */
 type Branch = readonly KeyTerm[];
 
 /**
- * Limits for the work of planning, which goes through the WHERE once for each partition key. Beyond this many operands,
- * or resulting terms, it gives up on narrowing the sort key, and all items of each partition key are read and filtered.
+ * Limits for the work of finding the key ranges that a SELECT must read. That goes through the WHERE once for each
+ * partition key that it names. `operands` limits the number of those keys times the operands in the WHERE, and `terms`
+ * the comparisons that are found for one key attribute. Beyond either, the sort key is not narrowed, and all items of
+ * each partition key are read and filtered. Too many comparisons on the partition key itself are an error.
  */
 const PLANNED_MAX = { operands: 2_000_000, terms: 20_000 };
 
@@ -92,7 +94,10 @@ const lowOf = ({ operator, values }: KeyTerm): AttributeValue | undefined =>
 const highOf = ({ operator, values }: KeyTerm): AttributeValue | undefined =>
   operator.startsWith(">") ? undefined : values.at(-1);
 
-/** The terms in ascending order, each once. Undefined if two overlap, so that an item would be read twice. */
+/**
+ * Sorts alternative comparisons on one key attribute by the ranges of values that they select, in ascending order, and
+ * drops duplicates. Undefined if two of those ranges overlap, because reading both would return an item twice.
+ */
 function disjoint(terms: readonly KeyTerm[]): KeyTerm[] | undefined {
   const sorted = [...new Map(terms.map((term) => [JSON.stringify(term), term])).values()].sort((a, b) => {
     const one = lowOf(a);
@@ -112,13 +117,19 @@ function precedes(a: KeyTerm, b: KeyTerm): boolean {
   return (compareValues(high, low) || (a.operator === "<" || b.operator === ">" ? -1 : 1)) < 0;
 }
 
-/** Whether the item of a table is the last one that the range can hold, in the direction in which it is read. */
+/**
+ * Whether the item's sort key equals the bound at which the range ends, in the direction in which it is read, so that
+ * no further item can follow. This holds only for a table, and not for an index, whose keys are not unique.
+ */
 export function endsRange(item: Item, { last }: KeyRange, isForward: boolean): boolean {
   if (last === undefined || last.operator === "begins_with") return false;
   return equalValues(isForward ? highOf(last) : lowOf(last), attributeOf(item, last.name));
 }
 
-/** Rejects ORDER BY in a SELECT that needs a scan, because a scan has no order. */
+/**
+ * Called for a SELECT that needs a scan. Throws if it has an ORDER BY, because a scan does not return items in the
+ * order of their keys.
+ */
 function checkUnordered(where: Condition | undefined, order: readonly Ordering[]): undefined {
   if (order.length === 0) return;
   const need =
@@ -132,7 +143,8 @@ function checkUnordered(where: Condition | undefined, order: readonly Ordering[]
  * Checks that ORDER BY asks for the order in which the items are read, since they are never sorted afterwards. So it
  * may leave out an earlier key attribute only if that has a single value.
  *
- * @param counts For each of the first key attributes, the most values that it has for one value of those before it.
+ * @param counts For each of the first key attributes, the most values that the WHERE allows it for one value of those
+ * before it; Infinity if it allows a range.
  */
 function checkOrder(order: readonly Ordering[], schema: KeySchema, counts: readonly number[]): void {
   const names = [...schema.hash, ...schema.range].map(({ name }) => name);

@@ -1,4 +1,7 @@
-/** A PartiQL statement after parsing, with its parameters in place. Conditions and updates are those of expressions. */
+/**
+ * A PartiQL statement after parsing, with its parameters in place. Its WHERE and its SET become the same trees as
+ * DynamoDB's condition and update expressions.
+ */
 import type { Condition, Path, Update } from "../expressions/tree.js";
 import type { Item } from "../values/value.js";
 

@@ -21,7 +21,10 @@ function valuesAgainst(name: string, [first, ...others]: readonly Operand[]): At
   return isIt && others.every((each) => "value" in each) ? others.map((each) => each.value) : undefined;
 }
 
-/** The condition as a term of a key condition on this attribute, if it is one. */
+/**
+ * If the condition compares the attribute `name` with literal values, by an operator that a Query's key condition
+ * allows, returns that comparison with the attribute on the left. Otherwise undefined.
+ */
 function termOn(name: string, condition: Condition): KeyTerm | undefined {
   if (!("operands" in condition) || !isKeyOperator(condition.op)) return undefined;
   const values = valuesAgainst(name, condition.operands);
@@ -37,7 +40,8 @@ export function checkType({ name, type }: KeyAttribute, value: AttributeValue): 
 }
 
 /**
- * The key of the one item that a WHERE names, and the rest of it. Undefined without an equality on each key attribute.
+ * Splits a WHERE into the key of the one item that it names, and its other conditions (`rest`). Undefined unless its
+ * parts that are joined by AND include an equality on each key attribute.
  */
 export function itemNamedBy(
   where: Condition | undefined,
@@ -85,16 +89,17 @@ export function isPlainQuery(where: Condition, schema: KeySchema): boolean {
 }
 
 /**
- * The paths of a condition. They are cached, because the condition is examined again for each partition key that the
- * SELECT names.
+ * The attribute paths that a condition reads. They are cached, because the WHERE of a SELECT is examined again for each
+ * partition key that the SELECT names.
  */
 const pathsIn = remembered(pathsOf);
 
 export const isEquality = ({ operator }: KeyTerm): boolean => operator === "=";
 
 /**
- * The alternative terms of which the attribute `name` must satisfy at least one for the condition to hold. Undefined if
- * the condition does not limit it.
+ * Finds the values of the key attribute `name` that a SELECT must read. Returns comparisons of which the attribute must
+ * satisfy at least one for `condition` to hold. The list is empty if the condition cannot hold, and undefined if no
+ * limit on the attribute was found.
  *
  * @param known The values of the key's earlier attributes. They rule out the branches of an OR that are about other
  * keys.
@@ -115,8 +120,10 @@ export function termsOn(name: string, condition: Condition, known: Item): readon
 }
 
 /**
- * Chooses among the term lists of an AND's parts. Any of them would be correct, because the WHERE is also applied as a
- * filter, so this picks one that reads few items.
+ * Each of `lists` comes from one part of an AND, and has alternative comparisons that limit the key attribute `name`.
+ * Reading by any one list would be correct, because the WHERE is also applied as a filter. So this picks one that reads
+ * few items: the shortest list of equalities, or else a lower and an upper bound joined into a BETWEEN, or else the
+ * first list.
  */
 function narrowest(name: string, lists: readonly (readonly KeyTerm[])[]): readonly KeyTerm[] | undefined {
   const [fewestKeys] = lists.filter((terms) => terms.every(isEquality)).sort((a, b) => a.length - b.length);

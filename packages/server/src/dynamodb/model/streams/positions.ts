@@ -15,7 +15,10 @@ export function sequenceNumberOf({ page, offset }: StreamPosition): string {
   return String(page).padStart(PAGE_DIGITS, "0") + String(offset).padStart(OFFSET_DIGITS, "0");
 }
 
-/** The position that a sequence number stands for; undefined if the text is not a number. */
+/**
+ * Decodes the sequence number of a stream record into its position in the table's stream; undefined if the text is not
+ * a number.
+ */
 export function positionOf(sequenceNumber: string): StreamPosition | undefined {
   if (!/^\d+$/.test(sequenceNumber)) return undefined;
   return {
@@ -28,15 +31,15 @@ export interface ShardIterator {
   readonly arn: string;
   readonly position: StreamPosition;
   /**
-   * Records from before this time are skipped. An iterator `AT_TIMESTAMP` needs this, because a position alone cannot
-   * stand for a time that is still to come.
+   * Records from before this time, in milliseconds since the epoch, are skipped. It is 0 for most iterators. An
+   * iterator `AT_TIMESTAMP` needs this, because a position alone cannot stand for a time that is still to come.
    */
   readonly fromMs: number;
 }
 
 /**
- * Encodes a shard iterator. It needs no signature, because each request that brings one is checked for its permissions
- * on the table.
+ * Encodes a shard iterator, the token with which a client reads on in a table's stream. It includes `nowMs`, by which
+ * it expires. It needs no signature, because each request that brings one is checked for its permissions on the table.
  */
 export function iteratorText({ arn, position, fromMs }: ShardIterator, nowMs: number): string {
   const numbers = [position.page, position.offset, nowMs, fromMs].map(Math.floor);

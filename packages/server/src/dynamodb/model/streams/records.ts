@@ -10,8 +10,9 @@ import { itemSize } from "../values/size.js";
 import { sequenceNumberOf } from "./positions.js";
 
 /**
- * The JSON fields of each kind of event, by the letter with which a stored record begins. An expiry (`E`) is shown as a
- * removal by the service itself.
+ * The JSON fields that GetRecords returns for each kind of change in a table's stream, by the letter with which a
+ * stored record begins. The expiry of an item by its TTL (`E`) is shown as a removal whose user is DynamoDB itself, as
+ * at Amazon.
  */
 const EVENTS = {
   I: '"eventName":"INSERT"',

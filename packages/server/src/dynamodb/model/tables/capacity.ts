@@ -70,8 +70,8 @@ export function indexCapacityOf(
 }
 
 /**
- * The `WarmThroughput` to report. It is never below the provisioned capacity, or below the default for on-demand
- * billing.
+ * The `WarmThroughput` to report for a table or an index, which at Amazon is the rate that it can serve at once. It is
+ * what was requested, but at least the provisioned capacity, or with on-demand billing at least Amazon's default.
  */
 export function warmOf({ provisioned, warm }: Capacity): { readonly read: number; readonly write: number } {
   const { read = 0, write = 0 } = provisioned ?? WARM;

@@ -40,7 +40,10 @@ export const tableDefinition = z.strictObject({
 
 export type TableDefinition = z.infer<typeof tableDefinition>;
 
-/** A table can't change these parts of its definition. */
+/**
+ * The parts of a table's definition that are fixed when it is created. A restore into an existing table fails if one of
+ * them differs.
+ */
 export const FIXED_PARTS = ["key", "isAvailable", "localIndexes"] as const;
 
 /**
@@ -59,8 +62,9 @@ export function definitionOf(table: Table, tags: Tags): TableDefinition {
 }
 
 /**
- * A table with this definition: a new one, or `before` changed to match it. An existing table keeps its items, and also
- * each global index and the stream if they already match.
+ * Builds the table that a restore needs for this definition from a backup: a new one, or the existing table `before`,
+ * changed to match it. An existing table keeps its items, and also each global index and the stream if they already
+ * match.
  * @throws DynamoError if CreateTable would reject the definition, or if `before` cannot be changed into it
  */
 export function tableWith(
@@ -102,8 +106,9 @@ function streamsWith(table: Table, viewType: Stream["viewType"] | undefined, now
 }
 
 /**
- * The CreateTable request for a definition, so that it gets the same validation. Capacities are left out, because
- * updates can lead to some that a new table may not have.
+ * Builds the CreateTable request for a table definition from a backup, so that the definition is validated as a
+ * client's request would be. Throughput settings are left out, because UpdateTable can lead to values that CreateTable
+ * rejects.
  */
 function creationOf(TableName: string, definition: TableDefinition): Parameters<typeof newTable>[0] {
   const indexes = (all: readonly Index[]): object[] | undefined =>

@@ -18,12 +18,16 @@ export interface TableSize extends Size {
 
 export interface Moment {
   /**
-   * The status to report. A table is `ACTIVE` as soon as a change has its response. Only that response itself has one
-   * of the other statuses, as Amazon's does.
+   * The table status to report. Kvorum completes the creation, update or deletion of a table before it responds, so
+   * DescribeTable always says `ACTIVE`. The other statuses appear only in the response to the change itself, as they do
+   * at Amazon.
    */
   readonly status: "CREATING" | "ACTIVE" | "UPDATING" | "DELETING";
   readonly size?: TableSize;
-  /** The global indexes that this change has deleted. */
+  /**
+   * The global indexes that the UpdateTable being responded to has deleted. The table no longer has them, but the
+   * response still lists them, as `DELETING`.
+   */
   readonly deleted?: readonly GlobalIndex[];
 }
 

@@ -13,8 +13,8 @@ const AttributeDefinitions = list(
 const keyElement = structure({ AttributeName: required(keyAttributeName), KeyType: required(oneOf("HASH", "RANGE")) });
 const keyElements = list(keyElement, { min: 1 });
 /**
- * The shape of a key schema. It has its own length check, because Amazon's message for that shows the elements as Java
- * objects.
+ * The validator for the request field `KeySchema`. It has its own length check, because Amazon's message for that shows
+ * the elements as Java objects.
  */
 const KeySchema = required<Read<typeof keyElements>>({
   read(json, reading) {
@@ -52,21 +52,21 @@ const globalIndex = structure({
 const StreamSpecification = structure({ StreamEnabled: required(boolean), StreamViewType: oneOf(...streamViewTypes) });
 
 /**
- * The shape of a list of tags. The lengths of keys and values are checked in tags.ts, because Amazon has special
- * messages for them.
+ * The validator for a request's list of tags. The lengths of keys and values are checked in tags.ts, because Amazon has
+ * special messages for them.
  */
 export const tagList = list(structure({ Key: required(text()), Value: required(text()) }));
 
 /**
- * Added to each error for a call that Terraform makes as a part of creating a table, because Terraform will then want
- * to replace that table.
+ * A sentence for the errors about unsupported features that Terraform switches on with a separate call, right after it
+ * has created a table. If that call fails, Terraform marks the table as tainted, and would replace it in its next run.
  */
 export const TAINT_WARNING =
   "If Terraform or OpenTofu has just created this table, it is now tainted, and the next apply deletes it with its items: run untaint first";
 
 /**
- * The shape of a field that asks for a feature which Kvorum lacks. It is rejected, because ignoring it would pretend
- * that the feature is on. An empty list asks for nothing, and is accepted.
+ * Creates the validator for a request field that asks for a feature which Kvorum lacks. It is rejected, because
+ * ignoring it would pretend that the feature is on. An empty list asks for nothing, and is accepted.
  */
 const unserved = (feature: string, advice: string): Shape<undefined> => ({
   read(json) {
@@ -80,8 +80,8 @@ const ofVectorIndexes = unserved("Vector indexes", "Kvorum has local and global 
 
 const TABLE_CLASSES = ["STANDARD", "STANDARD_INFREQUENT_ACCESS"];
 /**
- * The shape of `TableClass`. It does not use `oneOf`, because Amazon words this error differently from those of other
- * enums.
+ * The validator for the request field `TableClass`. It does not use `oneOf`, because Amazon words this error
+ * differently from those of other enums.
  */
 const TableClass: Shape<string> = {
   read(json) {

@@ -30,7 +30,11 @@ export function encryptionKeyAfter(
   return (asked.Enabled ?? asked.SSEType !== undefined) ? asked.KMSMasterKeyId || AMAZONS_KEY : undefined;
 }
 
-/** Amazon's `SSEDescription`. */
+/**
+ * The table's `SSEDescription`, which reports encryption at rest. Kvorum encrypts nothing itself. So this is undefined
+ * unless the table has asked for encryption, and the operator has declared with `--dynamodb-provided` that the disks
+ * are encrypted.
+ */
 export function describeEncryption(
   { encryptionKey: key }: Table,
   { region, account, provided }: Providing,
@@ -42,8 +46,9 @@ export function describeEncryption(
 }
 
 /**
- * Throws unless the operator has declared that recovery is provided. The error is a ValidationException, and not
- * `ContinuousBackupsUnavailableException`, which Terraform would retry for minutes.
+ * Refuses to switch on a table's point-in-time recovery, unless the operator has declared with `--dynamodb-provided`
+ * that backups are scheduled. The error is a ValidationException, and not `ContinuousBackupsUnavailableException`,
+ * which Terraform would retry for minutes.
  */
 export function requireRecovery({ provided }: Providing): void {
   if (provided.includes("recovery")) return;
@@ -54,7 +59,8 @@ export function requireRecovery({ provided }: Providing): void {
 
 /**
  * Amazon's `ContinuousBackupsDescription`, whose `ContinuousBackupsStatus` is `ENABLED` for every table. It has no
- * restorable times, because the node does not know when backups were taken.
+ * earliest or latest restorable time, because the node does not know when backups were taken. Recovery is shown as
+ * enabled only if the table has asked for it, and the operator has declared that backups are scheduled (`provided`).
  */
 export function describeRecovery(table: Table, { provided }: Providing): object {
   const days = provided.includes("recovery") ? table.recoveryDays : undefined;

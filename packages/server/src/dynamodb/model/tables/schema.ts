@@ -109,7 +109,7 @@ export function checkIndexes({ localIndexes, globalIndexes }: Table): void {
     );
 }
 
-/** The attributes that some key uses, sorted by name. */
+/** The attributes that are part of the table's key or of an index's key, each once, sorted by name. */
 export function keyAttributesOf(
   table: Pick<Table, "key" | "localIndexes"> & { readonly globalIndexes: readonly Index[] },
 ): KeyAttribute[] {

@@ -3,7 +3,10 @@ import { invalid, invalidParameter } from "../errors.js";
 import { enabledStream, WRITES_TAG, type Stream, type Table } from "../table.js";
 import type { StreamMembers } from "./members.js";
 
-/** How long a disabled stream is kept, and can still be read: one day. */
+/**
+ * How long a disabled stream stays in its table's definition, and can still be read: one day. It may go sooner if the
+ * table gets more than `STREAMS_MAX` streams.
+ */
 const KEPT_MS = 24 * 3_600_000;
 const STREAMS_MAX = 10;
 

@@ -51,7 +51,10 @@ export function checkUpdate(request: UpdateTable): void {
     );
 }
 
-/** Why Amazon would not make the several changes of this request at once. */
+/**
+ * For an UpdateTable with several changes: Amazon's error message if it does not allow them in one request, and
+ * otherwise undefined.
+ */
 function clashIn(request: UpdateTable): string | undefined {
   const { StreamSpecification: stream, WarmThroughput: warm, GlobalSecondaryIndexUpdates: updates } = request;
   const index = updates?.find(({ Create, Delete }) => Create ?? Delete);
@@ -68,7 +71,10 @@ function clashIn(request: UpdateTable): string | undefined {
   return warm && (stream ?? changesUnits) ? alone("WarmThroughput") : undefined;
 }
 
-/** Whether the response shows the table as `UPDATING`. For all other changes, Amazon keeps it `ACTIVE`. */
+/**
+ * Whether the response to this UpdateTable shows the table as `UPDATING`. For all other changes, Amazon keeps it
+ * `ACTIVE`.
+ */
 export function isUpdating(request: UpdateTable): boolean {
   const { BillingMode, ProvisionedThroughput, StreamSpecification, TableClass, GlobalSecondaryIndexUpdates } = request;
   return Boolean(
@@ -153,8 +159,8 @@ function limitExceeded(what: string): DynamoError {
 }
 
 /**
- * The table with its TTL attribute enabled or disabled.
- * @throws DynamoError if that changes nothing, or another attribute is enabled
+ * The table after an UpdateTimeToLive, which turns the expiry of items by the time in `attribute` on or off.
+ * @throws DynamoError if that changes nothing, or if expiry is on for another attribute
  */
 export function withTtl(table: Table, attribute: string, isEnabled: boolean): Table {
   const { ttlAttribute: current } = table;

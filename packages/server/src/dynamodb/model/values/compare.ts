@@ -65,7 +65,10 @@ export function equalItems(a: Item | undefined, b: Item | undefined): boolean {
   return names.length === namesIn(b).length && names.every((name) => equalValues(a[name], attributeOf(b, name)));
 }
 
-/** Up to this many names or elements, going through them again is cheaper than caching a result. */
+/**
+ * Results about large maps, lists and sets are cached, such as their names or a hash set of their elements. With up to
+ * this many entries they are not, because going through the entries again is cheaper.
+ */
 export const FEW = 16;
 const manyNames = new WeakMap<Item, readonly string[]>();
 

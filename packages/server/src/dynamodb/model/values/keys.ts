@@ -18,7 +18,8 @@ export interface KeySchema {
 
 /**
  * Encodes a key value as a text whose UTF-8 sorts as the values of that type do. For strings and binaries, the text of
- * a prefix is a prefix of the text. The text has at most twice the value's bytes, or 43 for a number.
+ * a prefix is a prefix of the text. The text has at most twice as many bytes as a string or binary value, and at most
+ * 43 bytes for a number.
  */
 export function keyText(value: KeyValue): string {
   if (value.N !== undefined) return sortableNumber(value.N);
@@ -39,13 +40,19 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
  */
 const hasLoneSurrogate = ({ S }: KeyValue): boolean => S !== undefined && LONE_SURROGATE.test(S);
 
-/** Whether {@link checkKeyValue} accepts the value. */
+/**
+ * Whether a value of the right type is allowed in a key: it is not empty, not too long for a partition key or sort key
+ * (`role`), and valid Unicode. {@link checkKeyValue} throws instead.
+ */
 export function isKeyValue(value: KeyValue, role: keyof KeySchema): boolean {
   const bytes = valueSize(value);
   return bytes > 0 && bytes <= KEY_BYTES_MAX[role] && !hasLoneSurrogate(value);
 }
 
-/** Throws unless a value of the right type may be the key attribute `name`: it is not empty, and not too long. */
+/**
+ * Throws unless `value` is allowed for the key attribute `name`: it must not be empty, too long for a partition key or
+ * sort key (`role`), or invalid Unicode. The caller has already checked its type.
+ */
 export function checkKeyValue(name: string, value: KeyValue, role: keyof KeySchema): void {
   if (isKeyValue(value, role)) return;
   if (scalarOf(value) === "") {

@@ -10,7 +10,10 @@ const ZERO = 48;
 const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
 const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude smaller than supported range";
 
-/** The canonical text of a number. Throws if the text is no number, or cannot be stored exactly. */
+/**
+ * The canonical text of a number: a decimal without an exponent or needless zeros. Throws if the text is no number, or
+ * has more digits or a more extreme exponent than DynamoDB allows.
+ */
 export function readNumber(text: string): string {
   if (text.length <= NUMBER_DIGITS_MAX && CANONICAL.test(text)) return text;
   const [, sign, whole = "", fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];

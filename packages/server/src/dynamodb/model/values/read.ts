@@ -27,9 +27,10 @@ export const nestedTooDeeply = (): DynamoError =>
   );
 
 /**
- * A size budget, in bytes, for the lists, maps and sets of values that are being validated. It is charged less than
- * their real size, but while they are read, so that a value which is megabytes too large is rejected without reading
- * all of it. The default is the budget for the operands of one request.
+ * A budget of bytes that is used up while a request's attribute values are validated, so that a value which is
+ * megabytes too large is rejected without reading all of it. Only attribute names, sets, and the overhead of lists and
+ * maps are charged, so this does not replace the exact check of an item's size. The default is the limit for all values
+ * in one request's expressions.
  */
 export class Allowance {
   constructor(private bytes = SUBSTITUTIONS_BYTES_MAX) {}
@@ -39,7 +40,10 @@ export class Allowance {
   }
 }
 
-/** Reads an item or a key. It does not check the item's exact size, or the key against a schema. */
+/**
+ * Validates an item or a key from a request, and returns it with its values in canonical form, such as sorted sets. It
+ * does not check the item's exact size, or the key against a schema.
+ */
 export function readItem(json: unknown, allowance = new Allowance(ITEM_BYTES_MAX), level = 1): Item {
   const given = asObject(json) as Record<string, AttributeValue>;
   let item = given;

@@ -5,8 +5,8 @@ import { equalValues, FEW } from "./compare.js";
 import { bytesOf, isSetType, MEMBER_TYPE, scalarOf, typeOf, type AttributeValue } from "./value.js";
 
 /**
- * The longest substring for which V8's own search is used. V8 preprocesses only this many characters of it, and for a
- * longer one its time can grow with the product of both lengths.
+ * The longest substring that is searched for with JavaScript's own `includes`. V8 preprocesses only this many
+ * characters of the substring, so for a longer one the time can grow with the product of its length and the text's.
  */
 const NATIVE_LENGTH_MAX = 250;
 
@@ -19,8 +19,9 @@ const asText = remembered((binary: AttributeValue) => bytesOf(scalarOf(binary)).
 const searchesIn = remembered((_parts: readonly unknown[]) => ({ count: 0 }));
 
 /**
- * Counts a search in a list or set, and tells whether a hash set of its elements now pays. An expression can search one
- * list 150 times, and building that set costs as much as several searches.
+ * Counts a search in a list or set, and tells whether it is now worth building a hash set of its elements, instead of
+ * going through them. An expression can search one list 150 times, and building that set costs as much as several
+ * searches.
  */
 const isSearchedOften = (parts: readonly unknown[]): boolean => parts.length > FEW && ++searchesIn(parts).count > 4;
 
